@@ -14,6 +14,7 @@
 #include "policy/acl.h"
 #include "policy/condition.h"
 #include "policy/iam_scope.h"
+#include "policy/iam_statement.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 #define CANNED_KEY "s3:x-amz-acl"
@@ -241,7 +242,7 @@ static bool is_denied_on(struct search *s, const struct bypass *b,
     for (const struct json_node *other = json_tree_first(s->statements);
          other != NULL && may_compare(s, 1);
          other = json_tree_next(s->statements, other)) {
-        if (json_is_text(other, "Effect", "Deny") &&
+        if (iam_statement_denies(other) &&
             includes_resource(s, other, resource) &&
             includes_principals(s, other) && includes_action(s, other, b) &&
             includes_conditions(s, other, b)) {
@@ -367,10 +368,10 @@ void deny_gaps_find(const char *policy, deny_gap_fn *fn, void *arg)
         0) {
         return;
     }
-    s.statements = json_tree_member(json_tree_root(tree), "Statement");
+    s.statements = iam_statement_list(json_tree_root(tree));
     for (s.deny = json_tree_first(s.statements); s.deny != NULL;
          s.deny = json_tree_next(s.statements, s.deny), number++) {
-        if (json_is_text(s.deny, "Effect", "Deny")) {
+        if (iam_statement_denies(s.deny)) {
             examine(&s, number, fn, arg);
         }
     }

@@ -10,6 +10,7 @@
 #include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "policy/iam_statement.h"
 
 /* @statements: an array of objects, or one object. */
 static int check_sids(const struct json_node *statements, struct err *err)
@@ -167,8 +168,7 @@ static int check(enum iam_kind kind, bool sids, const void *p, size_t len,
     iam_free(policy);
     rc = json_tree_read(p, len, &tree, err);
     if (rc == 0) {
-        const struct json_node *list =
-            json_tree_member(json_tree_root(tree), "Statement");
+        const struct json_node *list = iam_statement_list(json_tree_root(tree));
         rc = sids ? check_sids(list, err) : 0;
         rc = rc == 0 ? check_statements(list, err) : rc;
         json_tree_free(tree);

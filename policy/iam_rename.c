@@ -8,6 +8,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "policy/iam_statement.h"
 
 struct editor {
     const char *document;
@@ -51,8 +52,7 @@ static void edit_element(struct editor *e, const struct json_node *n, bool deny)
 
 static void edit_statement(struct editor *e, const struct json_node *statement)
 {
-    const struct json_node *effect = json_tree_member(statement, "Effect");
-    bool deny = effect != NULL && strcmp(effect->text, "Deny") == 0;
+    bool deny = iam_statement_denies(statement);
 
     for (const struct json_node *n = statement->first;
          n != NULL && n->name != NULL; n = n->next) {
@@ -69,10 +69,7 @@ static void edit_statement(struct editor *e, const struct json_node *statement)
 
 static void edit_policy(struct editor *e, const struct json_node *root)
 {
-    const struct json_node *list = json_tree_member(root, "Statement");
-
-    for (const struct json_node *n = json_tree_first(list); n != NULL;
-         n = json_tree_next(list, n)) {
+    IAM_EACH_STATEMENT (n, root) {
         edit_statement(e, n);
     }
 }

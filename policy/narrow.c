@@ -12,6 +12,7 @@
 #include "policy/acl.h"
 #include "policy/iam.h"
 #include "policy/iam_scope.h"
+#include "policy/iam_statement.h"
 
 #define EACH_ITEM(item, list)                                                \
     for (const struct json_node *item = json_tree_first(list); item != NULL; \
@@ -94,7 +95,7 @@ static void copy_without_variables(struct json_writer *w,
 static bool copy_statements(struct json_writer *w,
                             const struct json_node *policy)
 {
-    const struct json_node *list = json_at(policy, "Statement");
+    const struct json_node *list = iam_statement_list(policy);
 
     EACH_ITEM (s, list) {
         if (s->kind != JSON_OBJECT) {
@@ -134,7 +135,7 @@ static void statements_read(struct iam_text policies, struct statements *out)
     json_write_finish(&w);
     json_tree_free(all);
     out->tree = parse(out->text.data, out->text.len);
-    out->list = json_at(json_tree_root(out->tree), "Statement");
+    out->list = iam_statement_list(json_tree_root(out->tree));
     out->is_complete &= out->tree != NULL;
 }
 
@@ -287,11 +288,6 @@ static const char *const scopes[SCOPES] = {"Principal", "Action", "Resource"};
 static const char *const limits[LIMITS] = {"NotPrincipal", "NotAction",
                                            "NotResource", "Condition"};
 
-static bool denies(const struct json_node *statement)
-{
-    return json_is_text(statement, "Effect", "Deny");
-}
-
 static bool has_any_owner(const struct json_node *statement)
 {
     return json_is_text(statement, "Sid", IAM_SID_ANY_OWNER);
@@ -300,7 +296,7 @@ static bool has_any_owner(const struct json_node *statement)
 static bool statement_covers(const struct json_node *wide,
                              const struct json_node *part)
 {
-    bool all = denies(wide) == denies(part) &&
+    bool all = iam_statement_denies(wide) == iam_statement_denies(part) &&
                (has_any_owner(wide) || !has_any_owner(part));
 
     for (size_t i = 0; i < SCOPES && all; i++) {
@@ -330,7 +326,7 @@ static bool are_covered(const struct json_node *parts, bool denying,
                         const struct json_node *wholes)
 {
     EACH_ITEM (s, parts) {
-        if (denies(s) == denying && !is_covered(s, wholes)) {
+        if (iam_statement_denies(s) == denying && !is_covered(s, wholes)) {
             return false;
         }
     }
@@ -349,7 +345,7 @@ static void write_shared_allow(struct json_writer *list,
 {
     struct buf text = {0};
     struct json_writer w = json_write_start(&text);
-    bool shared = !denies(a) && !denies(b);
+    bool shared = !iam_statement_denies(a) && !iam_statement_denies(b);
 
     if (has_any_owner(b) || !has_any_owner(a)) {
         copy_node(&w, "Sid", json_at(a, "Sid"));
@@ -382,7 +378,7 @@ static void merge_statements(const struct json_node *old,
     json_write_array(&w, "Statement");
     empty_len = out->len;
     EACH_ITEM (s, old) {
-        if (denies(s) || is_covered(s, new)) {
+        if (iam_statement_denies(s) || is_covered(s, new)) {
             copy_node(&w, NULL, s);
             continue;
         }
@@ -391,7 +387,7 @@ static void merge_statements(const struct json_node *old,
         }
     }
     EACH_ITEM (s, new) {
-        if (denies(s) && !is_covered(s, old)) {
+        if (iam_statement_denies(s) && !is_covered(s, old)) {
             copy_node(&w, NULL, s);
         }
     }
@@ -543,7 +539,7 @@ static bool is_grant_covered(const struct grant *g,
             : g->resource;
 
     EACH_ITEM (s, list) {
-        if (denies(s) == denies(g->statement) &&
+        if (iam_statement_denies(s) == iam_statement_denies(g->statement) &&
             has_tests_of(json_at(g->statement, "Condition"),
                          json_at(s, "Condition")) &&
             list_covers(json_at(s, "Action"), g->action) &&
@@ -572,7 +568,8 @@ static bool may_overlap(const struct json_node *list, const char *pattern)
 static bool may_be_allowed(const struct grant *g, const struct json_node *list)
 {
     EACH_ITEM (s, list) {
-        if (!denies(s) && may_overlap(json_at(s, "Action"), g->action) &&
+        if (!iam_statement_denies(s) &&
+            may_overlap(json_at(s, "Action"), g->action) &&
             may_overlap(json_at(s, "Resource"), g->resource)) {
             return true;
         }
@@ -623,12 +620,12 @@ static enum narrow_excess find_excess(const struct json_node *a,
                                       struct buf *words)
 {
     EACH_ITEM (s, a) {
-        if (!denies(s) && find_uncovered(s, b, false, words)) {
+        if (!iam_statement_denies(s) && find_uncovered(s, b, false, words)) {
             return NARROW_ALLOWS_MORE;
         }
     }
     EACH_ITEM (s, b) {
-        if (denies(s) && find_uncovered(s, a, is_alone, words)) {
+        if (iam_statement_denies(s) && find_uncovered(s, a, is_alone, words)) {
             return NARROW_DENIES_LESS;
         }
     }
@@ -653,7 +650,7 @@ enum narrow_excess narrow_find_excess(const struct buf *a, const struct buf *b,
 
 bool narrow_is_for_everyone(const struct json_node *statement)
 {
-    return is_everyone(json_at(statement, "Principal")) ||
+    return iam_statement_names_everyone(statement) ||
            json_at(statement, "NotPrincipal") != NULL;
 }
 

@@ -8,6 +8,7 @@
 #include "base/json/json_write.h"
 #include "cli/remotes/move_report.h"
 #include "policy/iam.h"
+#include "policy/iam_statement.h"
 #include "policy/narrow.h"
 #include "store/identity/minio_policy.h"
 #include "store/remotes/moves/move_freeze.h"
@@ -84,11 +85,9 @@ static void add_public(const char *policy, const char *effect, struct buf *set)
 {
     struct json_tree *tree = json_tree_of(policy);
     const struct json_node *root = json_tree_root(tree);
-    const struct json_node *list = json_at(root, "Statement");
     const struct json_node *version = json_at(root, "Version");
 
-    for (const struct json_node *s = json_tree_first(list); s != NULL;
-         s = json_tree_next(list, s)) {
+    IAM_EACH_STATEMENT (s, root) {
         struct buf one = {0};
         struct json_writer w;
 

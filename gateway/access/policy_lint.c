@@ -20,6 +20,7 @@
 #include "policy/action_keys.h"
 #include "policy/iam_check.h"
 #include "policy/iam_scope.h"
+#include "policy/iam_statement.h"
 #include "policy/pattern.h"
 #include "store/identity/minio_policy.h"
 #include "store/identity/principals.h"
@@ -327,7 +328,7 @@ static void check_statement(struct statement *s, const struct json_node *n)
 {
     const struct json_node *all = json_tree_member(n, "Condition");
 
-    s->deny = strcmp(json_text_or(n, "Effect", ""), "Deny") == 0;
+    s->deny = iam_statement_denies(n);
     s->resources = json_tree_member(n, "Resource");
     check_actions(s, json_tree_member(n, "Action"), true);
     check_actions(s, json_tree_member(n, "NotAction"), false);
@@ -356,16 +357,13 @@ static void check_statement(struct statement *s, const struct json_node *n)
 
 void policy_lint(const void *p, size_t len, policy_lint_fn *fn, void *arg)
 {
-    const struct json_node *list;
     struct json_tree *tree;
     size_t i = 0;
 
     if (json_tree_read(p, len, &tree, &(struct err){{0}}) == 0) {
         const char *version = json_text_or(json_tree_root(tree), "Version", "");
         pthread_once(&once, learn_all);
-        list = json_tree_member(json_tree_root(tree), "Statement");
-        for (const struct json_node *n = json_tree_first(list); n != NULL;
-             n = json_tree_next(list, n)) {
+        IAM_EACH_STATEMENT (n, json_tree_root(tree)) {
             check_statement(
                 &(struct statement){
                     .fn = fn,

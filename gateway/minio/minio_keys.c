@@ -12,6 +12,7 @@
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
+#include "policy/iam_statement.h"
 #include "store/identity/minio_policy.h"
 #include "store/identity/person.h"
 #include "store/identity/user_names.h"
@@ -115,7 +116,7 @@ static int take_expiration(const struct minio_call *c, const char *field,
 
 static bool is_empty(const struct json_node *policy)
 {
-    const struct json_node *all = json_tree_member(policy, "Statement");
+    const struct json_node *all = iam_statement_list(policy);
     const struct json_node *version = json_tree_member(policy, "Version");
 
     if (version != NULL && version->text[0] != '\0') {

@@ -9,6 +9,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "policy/iam.h"
+#include "policy/iam_statement.h"
 
 #define EMPTY "{\"Version\":\"2012-10-17\"}"
 #define ACTION "s3:GetObject"
@@ -66,7 +67,7 @@ static enum public_reach rewrite(const struct json_node *root,
                                  const char *bucket, enum public_reach reach,
                                  struct buf *out)
 {
-    const struct json_node *all = json_at(root, "Statement");
+    const struct json_node *all = iam_statement_list(root);
     struct json_writer w = json_write_start(out);
     enum public_reach had = PUBLIC_NOTHING;
     bool on = reach != PUBLIC_NOTHING, any = on;

@@ -8,6 +8,7 @@
 #include "base/json/json_write.h"
 #include "base/names.h"
 #include "policy/iam.h"
+#include "policy/iam_statement.h"
 #include "store/identity/minio_policy.h"
 
 /* Writes the member @m of a valid policy as MinIO shows it, which is with a
@@ -129,7 +130,7 @@ bool minio_original_is_translation(const void *text, size_t len)
     if (json_tree_read(text, len, &tree, NULL) != 0) {
         return false;
     }
-    all = json_tree_member(json_tree_root(tree), "Statement");
+    all = iam_statement_list(json_tree_root(tree));
     for (const struct json_node *s = json_tree_first(all); is && s != NULL;
          s = json_tree_next(all, s)) {
         is = json_is_text(s, "Condition.StringEquals.aws:PrincipalType",

@@ -14,6 +14,7 @@
 #include "crypto/digest.h"
 #include "meta/command/command.h"
 #include "policy/iam_record.h"
+#include "policy/iam_statement.h"
 #include "store/identity/minio_policy.h"
 
 #define DIGEST_BYTES 16
@@ -47,7 +48,7 @@ static struct grants grants_of(const char *policy)
     if (json_tree_read(policy, strlen(policy), &g.tree, NULL) != 0) {
         return g;
     }
-    JSON_EACH (s, json_tree_root(g.tree), "Statement") {
+    JSON_EACH (s, iam_statement_list(json_tree_root(g.tree)), "") {
         const struct json_node *list = json_tree_member(s, "Resource");
         if (json_first(list, "") == NULL) {
             add_grant(&g, (struct grant){.statement = s});

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "policy/iam_statement.h"
 #include "store/identity/access_judge.h"
 #include "store/identity/minio_actions.h"
 #include "store/identity/minio_policy.h"
@@ -133,7 +134,7 @@ static const struct json_node *add_policy(struct statements *all,
     }
     all->documents = array_grow(all->documents, all->document_count, sizeof d);
     all->documents[all->document_count++] = d;
-    list = json_tree_member(json_tree_root(d.tree), "Statement");
+    list = iam_statement_list(json_tree_root(d.tree));
     EACH_ITEM (n, list) {
         add_statement(all, n);
     }

@@ -15,6 +15,7 @@
 #include "meta/tables/users/meta_user.h"
 #include "meta/tables/users/user_row.h"
 #include "policy/iam_rename.h"
+#include "policy/iam_statement.h"
 #include "store/identity/accounts.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
@@ -218,17 +219,14 @@ void principals_check(struct principals *all, const void *p, size_t len,
                       principals_fn *fn, void *arg)
 {
     struct statement s = {.all = all, .fn = fn, .arg = arg};
-    const struct json_node *list;
     struct json_tree *tree;
 
     if (json_tree_read(p, len, &tree, &(struct err){{0}}) != 0) {
         return;
     }
-    list = json_at(json_tree_root(tree), "Statement");
-    for (const struct json_node *n = json_tree_first(list); n != NULL;
-         n = json_tree_next(list, n)) {
+    IAM_EACH_STATEMENT (n, json_tree_root(tree)) {
         s.number++;
-        s.deny = json_is_text(n, "Effect", "Deny");
+        s.deny = iam_statement_denies(n);
         check_list(&s, json_at(n, "Principal.AWS"));
         check_list(&s, json_at(n, "Principal.CanonicalUser"));
     }

@@ -28,6 +28,7 @@
 #include "meta/tables/users/user_row.h"
 #include "policy/iam_check.h"
 #include "policy/iam_record.h"
+#include "policy/iam_statement.h"
 #include "store/identity/accounts.h"
 #include "store/identity/iam_merge.h"
 #include "store/identity/user_names.h"
@@ -239,12 +240,10 @@ static void warn_of_lost_rights(struct request *r, const char *first,
 static bool document_denies(const char *text)
 {
     struct json_tree *tree = json_tree_of(text);
-    const struct json_node *list = json_at(json_tree_root(tree), "Statement");
     bool denies = false;
 
-    for (const struct json_node *s = json_tree_first(list); s != NULL;
-         s = json_tree_next(list, s)) {
-        denies = denies || json_is_text(s, "Effect", "Deny");
+    IAM_EACH_STATEMENT (s, json_tree_root(tree)) {
+        denies = denies || iam_statement_denies(s);
     }
     json_tree_free(tree);
     return denies;

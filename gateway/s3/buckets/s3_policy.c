@@ -11,6 +11,7 @@
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "policy/iam.h"
+#include "policy/iam_statement.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/minio_bucket_policy.h"
 #include "store/documents/s3_tree.h"
@@ -124,11 +125,8 @@ static int read_policy(const struct request *r, const struct meta_config *there,
 static void warn_of_denies(const struct request *r,
                            const struct json_node *policy)
 {
-    const struct json_node *all = json_tree_member(policy, "Statement");
-
-    for (const struct json_node *s = json_tree_first(all); s != NULL;
-         s = json_tree_next(all, s)) {
-        if (json_is_text(s, "Effect", "Deny")) {
+    IAM_EACH_STATEMENT (s, policy) {
+        if (iam_statement_denies(s)) {
             log_line(LOG_WARN,
                      "unlike in MinIO, a bucket policy's Deny binds users too, "
                      "and covers versions only if it names their actions",

@@ -13,6 +13,7 @@
 #include "meta/command/command_decode.h"
 #include "meta/tables/audit/audit_stamp.h"
 #include "policy/iam_record.h"
+#include "policy/iam_statement.h"
 #include "policy/provider_record.h"
 
 #define MORE " more=true"
@@ -60,27 +61,14 @@ static void say_each(struct buf *out, const char *name,
     }
 }
 
-static bool names_anyone(const struct json_node *statement)
-{
-    const struct json_node *list = json_at(statement, "Principal.AWS");
-    bool anyone = json_is_text(statement, "Principal", "*");
-
-    for (const struct json_node *n = json_tree_first(list); n != NULL;
-         n = json_tree_next(list, n)) {
-        anyone = anyone || json_is_text(n, "", "*");
-    }
-    return anyone;
-}
-
 static void say_actions(struct buf *out, struct command_bytes policy)
 {
     struct json_tree *tree = parse(policy);
-    const struct json_node *list = json_at(json_tree_root(tree), "Statement");
 
-    for (const struct json_node *s = json_tree_first(list); s != NULL;
-         s = json_tree_next(list, s)) {
-        bool denies = json_is_text(s, "Effect", "Deny");
-        const char *allows = names_anyone(s) ? "allows_anyone" : "allows";
+    IAM_EACH_STATEMENT (s, json_tree_root(tree)) {
+        bool denies = iam_statement_denies(s);
+        const char *allows =
+            iam_statement_names_everyone(s) ? "allows_anyone" : "allows";
         say_each(out, denies ? "denies" : allows, json_at(s, "Action"));
         say_each(out, denies ? "denies_all_but" : "allows_all_but",
                  json_at(s, "NotAction"));

@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/json/json_tree.h"
 #include "base/text.h"
+#include "policy/iam_statement.h"
 
 /* Every subset of the last so many Denies of writes is tried. */
 #define DENIES_MAX 8
@@ -40,7 +41,7 @@ bool move_freeze_is_deny_of_writes(const struct json_node *statement)
     const struct json_node *spared = json_tree_member(statement, "NotAction");
     const struct json_node *n = json_tree_first(actions);
 
-    if (!json_is_text(statement, "Effect", "Deny")) {
+    if (!iam_statement_denies(statement)) {
         return false;
     }
     if (n == NULL) {
@@ -80,8 +81,7 @@ bool move_freeze_explains(const char *policy, move_freeze_fn *is_original,
                           void *arg)
 {
     struct json_tree *tree = json_tree_of(policy);
-    const struct json_node *list =
-        json_tree_member(json_tree_root(tree), "Statement");
+    const struct json_node *list = iam_statement_list(json_tree_root(tree));
     size_t denies = 0;
     unsigned subsets;
     bool found = false;
