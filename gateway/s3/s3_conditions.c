@@ -7,6 +7,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
+#include "store/documents/s3_attrs.h"
+
+#define DECLARED_IF_MATCH S3_ATTRS_DECLARED "if-match"
+#define DECLARED_IF_NONE_MATCH S3_ATTRS_DECLARED "if-none-match"
 
 /* The next ETag of a list, without quotes and W/. False at the end. */
 static bool next_etag(const char **p, const char **tag, size_t *len, bool *weak)
@@ -185,4 +189,38 @@ void s3_put_conditions_free(struct meta_condition *c)
     free((char *)c->if_match);
     free((char *)c->if_none_match);
     *c = (struct meta_condition){NULL, NULL};
+}
+
+/* Unlike AWS, MinIO also takes an ETag in If-None-Match, and so does apply. */
+static bool declare(struct request *r, const char *header, const char *attr,
+                    struct buf *attrs)
+{
+    const char *text = request_header(r, header);
+    char *etag = text != NULL ? s3_etag_parse(text) : NULL;
+    bool is_one = etag != NULL && strlen(etag) <= META_ETAG_MAX;
+
+    if (is_one) {
+        s3_attrs_add(attrs, attr, etag);
+    }
+    free(etag);
+    return text == NULL || is_one ||
+           reply_refuse(r, S3_NotImplemented,
+                        "%s on a write accepts one ETag or *", header);
+}
+
+bool s3_conditions_declare(struct request *r, struct buf *attrs)
+{
+    return declare(r, "If-Match", DECLARED_IF_MATCH, attrs) &&
+           declare(r, "If-None-Match", DECLARED_IF_NONE_MATCH, attrs);
+}
+
+void s3_conditions_add_declared(const void *attrs, size_t len,
+                                struct meta_condition *c)
+{
+    if (c->if_match == NULL) {
+        c->if_match = s3_attrs_get(attrs, len, DECLARED_IF_MATCH);
+    }
+    if (c->if_none_match == NULL) {
+        c->if_none_match = s3_attrs_get(attrs, len, DECLARED_IF_NONE_MATCH);
+    }
 }

@@ -14,10 +14,12 @@
 #define GODWIT_GATEWAY_S3_CONDITIONS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "store/documents/s3_error.h"
 
+struct buf;
 struct meta_condition;
 struct request;
 
@@ -56,5 +58,13 @@ bool s3_put_conditions_parse(const char *if_match, const char *if_none_match,
  * (If-Modified-Since, If-Unmodified-Since) are refused as NotImplemented. */
 bool s3_put_conditions(struct request *r, struct meta_condition *out);
 void s3_put_conditions_free(struct meta_condition *c);
+
+/* MinIO's clients state the condition of a multipart upload only when they
+ * create it. The first function appends such a condition to the upload's
+ * @attrs, and returns false if an error reply was sent. The second adds it to
+ * the completion's @c, where that has none of the same kind. */
+bool s3_conditions_declare(struct request *r, struct buf *attrs);
+void s3_conditions_add_declared(const void *attrs, size_t len,
+                                struct meta_condition *c);
 
 #endif

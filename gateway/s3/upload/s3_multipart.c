@@ -137,6 +137,7 @@ void s3_create_upload(struct request *r)
     int rc;
 
     if (!kept_headers_from(r, &attrs) || !s3_more_from(r, &more) ||
+        !s3_conditions_declare(r, &attrs) ||
         !edge_open_check_announced(r, &attrs) ||
         !device_erasures_admit_object(r, attrs.data, attrs.len) ||
         !kept_names_admit(r, attrs.data, attrs.len, NULL) ||
@@ -828,6 +829,8 @@ void s3_complete_upload(struct request *r)
     }
     s3_compose_init(&c.object);
     if (!answer_delivered(&c) && read_wanted(&c)) {
+        s3_conditions_add_declared(c.upload.attrs, c.upload.attrs_len,
+                                   &condition);
         told_check(&c);
         if (merge(&c) && end_check(&c) && judge_claims(&c) &&
             !propose_opened(&c, &condition)) {

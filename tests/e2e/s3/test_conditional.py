@@ -8,6 +8,7 @@ import threading
 import pytest
 
 from rig import as_program
+from rig.s3.multipart_calls import complete, create
 from rig.s3.s3http import S3
 from rig.util import blob, etag
 
@@ -169,3 +170,23 @@ def test_readers_see_only_whole_values_while_writers_race(raw, bucket):
 
     assert all(race([lambda b=b: write(b) for b in bodies.values()]
                     + [read] * 4))
+
+
+def test_the_condition_of_an_uploads_creation_holds_at_its_completion(raw, bucket):
+    """MinIO's clients do not repeat it when they complete the upload."""
+    def upload(condition, body):
+        upload_id = create(raw, bucket, "k", condition)
+        raw.request("PUT", bucket, "k", {"uploadId": upload_id, "partNumber": "1"}, body=body)
+        return lambda: complete(raw, bucket, "k", upload_id, [(1, etag(body))])
+
+    first, second = (upload({"If-None-Match": "*"}, body) for body in (b"1", b"2"))
+    won = first()
+    assert won.status == 200
+    assert second().code == "PreconditionFailed"
+    assert upload({"If-Match": etag(b"other")}, b"3")().code == "PreconditionFailed"
+    assert raw.get(bucket, "k").body == b"1"
+    assert upload({"If-None-Match": won.xml.findtext("ETag")}, b"3")().code == "PreconditionFailed"
+    assert upload({"If-Match": won.xml.findtext("ETag")}, b"4")().status == 200
+    assert upload({"If-None-Match": won.xml.findtext("ETag")}, b"5")().status == 200
+    reply = raw.request("POST", bucket, "k", {"uploads": ""}, {"If-Match": '"a", "b"'})
+    assert reply.code == "NotImplemented" and b"one ETag" in reply.body
