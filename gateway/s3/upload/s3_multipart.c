@@ -7,8 +7,8 @@
  * one was replaced meanwhile.
  *
  * A client that did not get the answer sends the completion again, and the
- * upload is gone: when the object has the very ETag that the list makes, the
- * answer is given again.
+ * upload is gone: when the object has the very ETag that the list makes, and is
+ * no older than the upload, the answer is given again.
  *
  * Source: AWS S3 API Reference, CreateMultipartUpload, ListParts,
  * CompleteMultipartUpload, AbortMultipartUpload; "Checking object integrity for
@@ -122,6 +122,16 @@ static void make_id(struct request *r, uint8_t id[META_UPLOAD_ID])
         id[1 + i] = (uint8_t)(r->date_ms >> (40 - 8 * i));
     }
     meta_mark_upload(r->store->meta, r->bucket, r->key, id);
+}
+
+static uint64_t time_of_id(const uint8_t id[META_UPLOAD_ID])
+{
+    uint64_t ms = 0;
+
+    for (int i = 0; i < 6; i++) {
+        ms = ms << 8 | id[1 + i];
+    }
+    return ms;
 }
 
 void s3_create_upload(struct request *r)
@@ -449,7 +459,8 @@ static bool wanted_etag(const struct completion *c,
 
 /* The upload is gone (@gone says so). Did this very list make the object? Then
  * the client lost the answer and asks again, or asks twice at once; conditions
- * were judged when it was made. */
+ * were judged when it was made. An older object with the same bytes lacks the
+ * upload's metadata and locks, but a replica has its source's date. */
 static void reply_again(struct completion *c, const struct err *gone)
 {
     struct request *r = c->request;
@@ -463,7 +474,8 @@ static void reply_again(struct completion *c, const struct err *gone)
     if (!wanted_etag(c, etag) ||
         meta_object_get(r->store->meta, r->bucket, r->key, false, &o, NULL) !=
             0 ||
-        strcmp(o.etag, etag) != 0) {
+        strcmp(o.etag, etag) != 0 ||
+        (o.modified_ms < time_of_id(c->id) && !s3_is_replica(r))) {
         reply_err(r, ERR_NO_UPLOAD, gone);
     } else {
         type = s3_attrs_get(o.attrs, o.attrs_len, TYPE);

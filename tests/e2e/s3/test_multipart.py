@@ -577,3 +577,19 @@ def test_copy_of_a_multipart_object(s3, raw, bucket):
     # AWS gives the copy a plain MD5; shared data may keep the source's tag.
     assert got["ETag"] in (multi_etag(bodies), etag(b"".join(bodies)))
     assert md5(b"") and crc64nvme(b"") == 0
+
+
+def test_an_older_object_with_the_same_bytes_completes_no_aborted_upload(raw, bucket):
+    def upload(headers):
+        upload_id = create(raw, bucket, "k", headers)
+        raw.request("PUT", bucket, "k", {"uploadId": upload_id, "partNumber": "1"}, body=b"same")
+        return upload_id
+
+    parts = [(1, etag(b"same"))]
+    first = upload({})
+    assert complete(raw, bucket, "k", first, parts).status == 200
+    time.sleep(0.002)  # dates are whole milliseconds
+    second = upload({"x-amz-meta-state": "new"})
+    assert raw.request("DELETE", bucket, "k", {"uploadId": second}).status == 204
+    assert complete(raw, bucket, "k", second, parts).code == "NoSuchUpload"
+    assert complete(raw, bucket, "k", first, parts).status == 200
