@@ -400,6 +400,13 @@ static bool parse_directive(struct request *r, const char *header,
            reply_refuse(r, S3_InvalidArgument, "Unknown %s directive.", of);
 }
 
+static bool is_in_place(const struct object_copy *c)
+{
+    return c->source.which == META_VERSION_CURRENT &&
+           strcmp(c->source.bucket, c->request->bucket) == 0 &&
+           strcmp(c->source.key, c->request->key) == 0;
+}
+
 static bool judge_self(const struct object_copy *c)
 {
     struct request *r = c->request;
@@ -411,9 +418,7 @@ static bool judge_self(const struct object_copy *c)
     for (size_t i = 0; i < sizeof changing / sizeof changing[0]; i++) {
         changes = changes || request_header(r, changing[i]) != NULL;
     }
-    if (!changes && c->source.which == META_VERSION_CURRENT &&
-        strcmp(c->source.bucket, r->bucket) == 0 &&
-        strcmp(c->source.key, r->key) == 0) {
+    if (!changes && is_in_place(c)) {
         return reply_refuse(
             r, S3_InvalidRequest,
             "This copy request is illegal because it is trying to copy "
@@ -570,6 +575,16 @@ static bool choose_kind(const struct object_copy *c, enum digest_kind *kind)
     return true;
 }
 
+/* Rewriting takes time, and a copy in place must not undo what others write or
+ * delete meanwhile. Returns true if the client's conditions leave that open. */
+static bool needs_guard(const struct object_copy *c)
+{
+    const struct meta_condition *own = &c->condition;
+
+    return is_in_place(c) && own->if_none_match == NULL &&
+           (own->if_match == NULL || strcmp(own->if_match, "*") == 0);
+}
+
 /* Name what was moved. */
 static int propose_moved(struct object_copy *c, const struct s3_move *m,
                          const char *etag, const struct buf *attrs,
@@ -577,6 +592,7 @@ static int propose_moved(struct object_copy *c, const struct s3_move *m,
 {
     struct request *r = c->request;
     const struct meta_object *o = &c->source.object;
+    const struct meta_condition unchanged = {.if_match = o->etag};
     struct s3_more more = c->more;
 
     more.more.version = 0; /* of the source, and it was read */
@@ -587,15 +603,17 @@ static int propose_moved(struct object_copy *c, const struct s3_move *m,
     buf_clear(&r->command);
     COMMAND(&r->command, OBJECT_PUT, .bucket = bytes_of(r->bucket),
             .key = bytes_of(r->key),
-            .condition = command_condition(&c->condition),
+            .condition =
+                command_condition(needs_guard(c) ? &unchanged : &c->condition),
             .content = command_content(&m->content), .etag = bytes_of(etag),
             .attrs = bytes_of_buf(attrs), .time_ms = r->date_ms);
     s3_more_add(r, &more);
     return request_change_wait(r, &r->proposal, err);
 }
 
-/* Read the bytes and store them sealed as the copy is. */
-static void store_anew(struct object_copy *c)
+/* Read the bytes and store them sealed as the copy is. Returns true if a copy
+ * in place must begin again with a newer object; otherwise a reply was made. */
+static bool rewrite_or_retry(struct object_copy *c)
 {
     struct request *r = c->request;
     const struct meta_object *o = &c->source.object;
@@ -616,25 +634,28 @@ static void store_anew(struct object_copy *c)
         !same || s3_attrs_checksum(o->attrs, o->attrs_len, &m.kind, old);
     struct buf attrs = {0};
     struct err err = {{0}};
+    bool replaced = false;
     int rc;
 
     if (!judge_size(r, o->size_bytes) || !choose_kind(c, &m.kind)) {
-        return;
+        return false;
     }
     rc = move_bytes(&c->source, &m, &err);
     if (rc == 0) {
         copy_attrs(c, m.kind, summed ? m.value : NULL, &attrs);
         rc = propose_moved(c, &m, etag, &attrs, &err);
+        replaced = rc == ERR_PRECONDITION && needs_guard(c);
     }
     if (rc == 0) {
         reply_copied(c, etag, &attrs);
-    } else {
+    } else if (!replaced) {
         s3_get_reply_err(r, rc, &err);
     }
     /* When the outcome is unknown the shards may be named: they stay, and are
      * orphans if they are not. */
     s3_move_close(&m, rc == 0 || rc == ERR_UNKNOWN);
     buf_free(&attrs);
+    return replaced && read_source(r, &c->source);
 }
 
 static void copy(struct object_copy *c)
@@ -646,11 +667,7 @@ static void copy(struct object_copy *c)
         if (!s3_require_effect(r) || !judge_tags(c) || !plan(c)) {
             return;
         }
-        if (c->anew) {
-            store_anew(c);
-            return;
-        }
-        if (!share_or_retry(c)) {
+        if (!(c->anew ? rewrite_or_retry(c) : share_or_retry(c))) {
             return;
         }
     }

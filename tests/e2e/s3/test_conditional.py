@@ -4,6 +4,7 @@ race, and the primer this project grew from: five workers that put squares,
 then five that race on one key."""
 import subprocess
 import threading
+from contextlib import closing
 
 import pytest
 
@@ -190,3 +191,18 @@ def test_the_condition_of_an_uploads_creation_holds_at_its_completion(raw, bucke
     assert upload({"If-None-Match": won.xml.findtext("ETag")}, b"5")().status == 200
     reply = raw.request("POST", bucket, "k", {"uploads": ""}, {"If-Match": '"a", "b"'})
     assert reply.code == "NotImplemented" and b"one ETag" in reply.body
+
+
+@pytest.mark.parametrize("newer", [b"newer", None])
+def test_a_copy_in_place_undoes_no_write_and_no_deletion(raw, bucket, newer):
+    """In whichever order the two requests take effect, the other one's result stays."""
+    raw.put(bucket, "k", bytes(16 << 20))
+    headers = raw.signed_head("PUT", f"/{bucket}/k", [("x-amz-copy-source", f"{bucket}/k"),
+                                                      ("x-amz-server-side-encryption", "AES256")])
+    with closing(raw.connect()) as copy:
+        copy.request("PUT", f"/{bucket}/k", headers=dict(headers))
+        raw.head(bucket, "k")  # gives the copy a start
+        assert (raw.put(bucket, "k", newer) if newer else raw.delete(bucket, "k")).status < 300
+        assert copy.getresponse().status in ((200,) if newer else (200, 404))
+    reply = raw.get(bucket, "k")
+    assert reply.body == newer if newer else reply.status == 404
