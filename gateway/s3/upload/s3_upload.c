@@ -1,5 +1,6 @@
 #include "gateway/s3/upload/s3_upload.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -64,6 +65,34 @@ static bool parse_length(struct request *r, struct s3_upload *u)
                             (unsigned long long)S3_PUT_MAX);
     }
     return true;
+}
+
+/* Refuses a body whose own headers say that it is not the whole, plain payload.
+ * To store it as it came would give a damaged object with a success. */
+static bool is_payload(struct request *r, const struct s3_upload *u)
+{
+    const char *range = request_header(r, "content-range");
+    const char *encoding = request_header(r, "content-encoding");
+    const char *decoded = request_header(r, "x-amz-decoded-content-length");
+    uint64_t decoded_bytes;
+    char whole[64];
+
+    if (u->chunked == NULL && decoded != NULL && encoding != NULL &&
+        strcasestr(encoding, "aws-chunked") != NULL &&
+        !(text_u64(decoded, &decoded_bytes) && decoded_bytes == u->declared)) {
+        return reply_refuse(r, S3_InvalidArgument,
+                            "an aws-chunked body needs a STREAMING value in "
+                            "x-amz-content-sha256");
+    }
+    if (range == NULL || r->op != S3_OP_PutObject) {
+        return true;
+    }
+    snprintf(whole, sizeof whole, "bytes 0-%lld/%lld",
+             (long long)u->declared - 1, (long long)u->declared);
+    return strcmp(range, whole) == 0 ||
+           reply_refuse(r, S3_NotImplemented,
+                        "Content-Range: a PUT cannot write a piece of an "
+                        "object; use a multipart upload");
 }
 
 bool s3_upload_take_kind(struct request *r, const void *attrs, size_t len)
@@ -147,7 +176,7 @@ bool s3_upload_new(struct request *r)
     u->store = r->store;
     r->upload = u;
     list_init(&u->filling);
-    if (!parse_length(r, u) ||
+    if (!parse_length(r, u) || !is_payload(r, u) ||
         !(r->op == S3_OP_PostObject ? begin_form(r, u)
                                     : parse_all_checks(r, u))) {
         return false;

@@ -305,3 +305,16 @@ def test_a_composite_checksum_needs_no_count_of_parts(s3, bucket, algorithm, suf
             s3.complete_multipart_upload(**upload, **{name: wrong})
     done = s3.complete_multipart_upload(**upload, **{name: composite + suffix})
     assert done[name] == composite + "-1"
+
+
+def test_a_body_that_is_not_the_plain_and_whole_object_is_refused(raw, bucket):
+    assert raw.put(bucket, "k", b"whole", {"Content-Range": "bytes 0-4/5"}).status == 200
+    for piece in ("bytes 5-9/10", "bytes 0-4/10"):
+        reply = raw.put(bucket, "k", b"piece", {"Content-Range": piece})
+        assert reply.code == "NotImplemented" and b"Content-Range" in reply.body
+    framed = {"Content-Encoding": "aws-chunked", "x-amz-decoded-content-length": "5"}
+    reply = raw.put(bucket, "k", b"5\r\nframe\r\n0\r\n\r\n", framed, payload=UNSIGNED)
+    assert reply.code == "InvalidArgument" and b"aws-chunked" in reply.body
+    assert raw.get(bucket, "k").body == b"whole"
+    # A proxy that has removed the framing may leave its headers.
+    assert raw.put(bucket, "k", b"plain", framed, payload=UNSIGNED).status == 200
