@@ -171,8 +171,17 @@ static void drop_round(struct snowball *s)
     s->count = 0;
 }
 
-/* Name all that waits. The first that the catalogue refuses is told in @err;
- * with ignore_errors it is skipped. */
+/* Does the request go on after a member has failed with @rc? Only a refusal of
+ * that member may be ignored, and no failure of the store or of the request. */
+static bool is_ignored(const struct snowball *s, int rc)
+{
+    return s->ignore_errors &&
+           (rc == ERR_BAD_INPUT || rc == ERR_DENIED || rc == ERR_POLICY ||
+            rc == ERR_RETAINED || rc == ERR_QUOTA);
+}
+
+/* Name all that waits. The first failure that is not ignored is told in @err.
+ */
 static int end_round(struct snowball *s, struct err *err)
 {
     int rc = same_target_wait(s->r, err);
@@ -207,15 +216,16 @@ static int end_round(struct snowball *s, struct err *err)
         log_member(s->r, item->key, status);
         if (status == 0) {
             s->extracted++;
-        } else if (rc == 0) {
+        } else if (rc == 0 && !is_ignored(s, status)) {
             *err = item->proposal.err;
+            s->r->proposal.body = item->proposal.body; /* for reply_err */
             rc = err_wrap(err, status, "%.200s", item->key);
         }
         s->skipped += status != 0 ? 1 : 0;
         item_free(item, status == 0 || status == ERR_UNKNOWN);
     }
     s->count = 0;
-    return s->ignore_errors ? 0 : rc;
+    return rc;
 }
 
 /* ---- members ---- */
@@ -372,9 +382,7 @@ static int take_member(struct snowball *s, const struct tar_member *m,
         return rc;
     }
     s->skipped++;
-    /* What is wrong with one member; what is wrong with us ends it. */
-    return s->ignore_errors && (rc == ERR_BAD_INPUT || rc == ERR_DENIED) ? 0
-                                                                         : rc;
+    return is_ignored(s, rc) ? 0 : rc;
 }
 
 static int take_all(struct snowball *s, bool *replied, struct err *err)

@@ -253,3 +253,12 @@ def test_the_archives_own_folder_is_no_object(store, bucket, top):
     reply = put(store, bucket, tar_of([("./a", b"1")], more=[folder]))
     assert reply["ResponseMetadata"]["HTTPHeaders"]["x-godwit-skipped"] == "0"
     assert keys(store, bucket) == ["a"]
+
+
+def test_a_failure_of_the_store_is_not_ignored(make_server):
+    s = make_server()
+    s.client().create_bucket(Bucket="full")
+    s.flags += ["--reserve", "1TiB"]
+    s.restart().boto = s.client()
+    tar = tar_of([("a", b"1")])[:2 * KIB]  # so small that it needs no drive
+    refused(s, "full", tar, "StorageFull", "a: ", snowball_ignore_errors="true")
