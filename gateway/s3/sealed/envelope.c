@@ -4,18 +4,19 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/seal/seal.h"
 #include "fleet/sealed_to.h"
 #include "gateway/http/request.h"
-#include "gateway/s3/s3_sse.h"
 #include "gateway/s3/sealed/s3_reseal.h"
 #include "object/object_bytes.h"
 #include "policy/store_policy.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/objects/sse.h"
 #include "store/objects/store_get.h"
 #include "store/store.h"
 
@@ -44,22 +45,82 @@ static bool is_wanted(struct request *r)
     return wanted;
 }
 
-/* The key that opens the part; false: the client has it. */
+bool envelope_is_refused(const struct request *r, const struct buf *attr)
+{
+    const struct store_policy *p =
+        r->target != NULL ? r->target->demands : NULL;
+    struct object_facts facts;
+    struct buf attrs = {0};
+    bool refused = false;
+
+    if (p == NULL) {
+        return false;
+    }
+    s3_attrs_begin(&attrs);
+    buf_append(&attrs, attr->data, attr->len);
+    object_facts_read(attrs.data, attrs.len, &facts);
+    for (size_t i = 0; i < p->count && !refused; i++) {
+        const struct store_policy alone = {.rules = &p->rules[i], .count = 1};
+        refused = p->rules[i].sealing == STORE_SEALING_END_TO_END &&
+                  store_policy_unsealed(&alone, r->key, strlen(r->key),
+                                        &facts) != NULL;
+    }
+    buf_free(&attrs);
+    return refused;
+}
+
+/* Appends the attr that the first bytes of @o give, if they can be read. */
+static void read_attr(struct store *store, const struct meta_object *o,
+                      const uint8_t *key, struct buf *attrs)
+{
+    struct store_get reader = {.store = store,
+                               .object = o,
+                               .left = o->size_bytes < SEAL_OPENING_MAX
+                                           ? o->size_bytes
+                                           : SEAL_OPENING_MAX,
+                               .key = key};
+    struct object_bytes bytes;
+
+    if (reader.left > 0 &&
+        store_get_take(&reader, reader.left, &bytes, NULL) == 0) {
+        envelope_attr(bytes.p, bytes.len, attrs);
+        object_bytes_free(store->objects, &bytes);
+    }
+    store_get_close(&reader);
+}
+
+void envelope_of_copy(struct request *r, const struct meta_object *source,
+                      const uint8_t *key, struct buf *attrs)
+{
+    char *known =
+        s3_attrs_get(source->attrs, source->attrs_len, OBJECT_ENVELOPE);
+
+    if (known != NULL) {
+        s3_attrs_add(attrs, OBJECT_ENVELOPE, known);
+    } else if (is_wanted(r)) {
+        read_attr(r->store, source, key, attrs);
+    }
+    free(known);
+}
+
+/* The key that opens the part; false: the client has it, or there is none. */
 static bool key_of(struct request *r, const struct meta_upload *u,
                    const struct meta_part *part, bool *sealed,
                    uint8_t key[AEAD_KEY])
 {
-    struct meta_object o = {.attrs = u->attrs, .attrs_len = u->attrs_len};
     uint8_t data_key[AEAD_KEY];
+    struct err err = {{0}};
     struct sse_how how;
     bool good;
 
     sse_how_of(u->attrs, u->attrs_len, &how);
-    if (how.kind == SSE_C) {
-        return false;
+    *sealed = how.kind != SSE_NONE;
+    if (how.kind == SSE_NONE || how.kind == SSE_C) {
+        return !*sealed;
     }
-    good = s3_sse_open(r, &o, sealed, data_key) &&
-           (!*sealed || sse_part_key(data_key, part->check, key));
+    good = sse_unwrap(r->store, u->attrs, u->attrs_len, NULL, true, data_key,
+                      &err) == 0 &&
+           sse_part_key(data_key, part->check, key);
     mem_wipe(data_key, sizeof data_key);
     return good;
 }
@@ -69,8 +130,6 @@ void envelope_of_upload(struct request *r, const struct meta_upload *upload,
 {
     struct meta_part *part = NULL;
     struct meta_object o = {.attrs = NULL};
-    struct store_get reader = {.store = r->store, .object = &o};
-    struct object_bytes bytes;
     uint8_t key[AEAD_KEY];
     bool sealed = false;
     size_t count = 0;
@@ -87,15 +146,7 @@ void envelope_of_upload(struct request *r, const struct meta_upload *upload,
         o.inline_bytes = part->inline_bytes;
         o.manifest = part->manifest;
         o.manifest_len = part->manifest_len;
-        reader.key = sealed ? key : NULL;
-        reader.left = part->size_bytes < SEAL_OPENING_MAX ? part->size_bytes
-                                                          : SEAL_OPENING_MAX;
-        if (reader.left > 0 &&
-            store_get_take(&reader, reader.left, &bytes, NULL) == 0) {
-            envelope_attr(bytes.p, bytes.len, attrs);
-            object_bytes_free(r->store->objects, &bytes);
-        }
-        store_get_close(&reader);
+        read_attr(r->store, &o, sealed ? key : NULL, attrs);
     }
     mem_wipe(key, sizeof key);
     for (size_t i = 0; i < count; i++) {

@@ -4,14 +4,17 @@
  * attr that says so (policy/object_facts.h), for policies that want nothing
  * else. It is what the bytes say of themselves: only opening them proves it.
  *
- * Threads: any; the second may wait for drives.
+ * Threads: any; the envelope_of_* functions may wait for drives.
  */
 #ifndef GODWIT_GATEWAY_ENVELOPE_H
 #define GODWIT_GATEWAY_ENVELOPE_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct buf;
+struct meta_object;
 struct meta_upload;
 struct request;
 struct s3_wanted_part;
@@ -22,5 +25,13 @@ void envelope_attr(const void *p, size_t len, struct buf *attrs);
  * a policy or a reseal asks for it; of what cannot be read none. */
 void envelope_of_upload(struct request *r, const struct meta_upload *upload,
                         const struct s3_wanted_part *first, struct buf *attrs);
+/* The same for a copy of @source, whose data key is @key or NULL. A source
+ * without the attr is read where a policy asks for it. */
+void envelope_of_copy(struct request *r, const struct meta_object *source,
+                      const uint8_t *key, struct buf *attrs);
+/* On the loop of @r: returns true if a rule of end-to-end sealing refuses the
+ * object for which envelope_attr has given @attr. Apply judges that again, but
+ * by then the bytes are on a disk. */
+bool envelope_is_refused(const struct request *r, const struct buf *attr);
 
 #endif

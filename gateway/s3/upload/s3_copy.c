@@ -30,6 +30,7 @@
 #include "gateway/s3/s3_expiry.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_sse.h"
+#include "gateway/s3/sealed/envelope.h"
 #include "gateway/s3/upload/s3_upload.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/classes/meta_away.h"
@@ -435,7 +436,7 @@ static void copy_attrs(const struct object_copy *c, enum digest_kind kind,
 {
     const struct meta_object *o = &c->source.object;
     char kept[S3_CHECKSUM_TEXT];
-    char *type = NULL, *envelope;
+    char *type = NULL;
 
     if (!c->replace) {
         s3_attrs_begin(out);
@@ -459,11 +460,7 @@ static void copy_attrs(const struct object_copy *c, enum digest_kind kind,
     if (c->sse != NULL) {
         sse_attrs(c->sse, out);
     }
-    envelope = s3_attrs_get(o->attrs, o->attrs_len, OBJECT_ENVELOPE);
-    if (envelope != NULL) { /* the bytes are the same */
-        s3_attrs_add(out, OBJECT_ENVELOPE, envelope);
-    }
-    free(envelope);
+    envelope_of_copy(c->request, o, c->sealed ? c->key : NULL, out);
     erase_origins_inherit(o, c->anew, out);
 }
 

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/threads/latch.h"
+#include "crypto/seal/seal.h"
 #include "fleet/tar.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/access/s3_access.h"
@@ -21,6 +22,7 @@
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_sse.h"
+#include "gateway/s3/sealed/envelope.h"
 #include "gateway/s3/upload/s3_upload.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/version_order.h"
@@ -268,6 +270,26 @@ static int move(struct snowball *s, const struct tar_member *m,
     return rc;
 }
 
+/* Appends what the member's first bytes say of its sealing. */
+static int put_envelope(struct snowball *s, const struct tar_member *m,
+                        struct buf *attrs, struct err *err)
+{
+    size_t len =
+        m->size < SEAL_OPENING_MAX ? (size_t)m->size : SEAL_OPENING_MAX;
+    const uint8_t *p = NULL;
+    int rc;
+
+    _Static_assert(SEAL_OPENING_MAX <= WINDOW, "the window holds an opening");
+    if (len == 0) {
+        return 0;
+    }
+    rc = fetch(s, m->offset, len, &p, err);
+    if (rc == 0) {
+        envelope_attr(p, len, attrs);
+    }
+    return rc;
+}
+
 /* Make the member's bytes durable and the command that names them. *@replied:
  * how it is to be sealed cannot be, and a reply says why. */
 static int prepare(struct snowball *s, const struct tar_member *m,
@@ -285,10 +307,14 @@ static int prepare(struct snowball *s, const struct tar_member *m,
         return ERR_PRECONDITION;
     }
     rc = move(s, m, item, err);
+    if (rc == 0) {
+        put_attrs(s, item->move.sse, &attrs);
+        rc = put_envelope(s, m, &attrs, err);
+    }
     if (rc != 0) {
+        buf_free(&attrs);
         return rc;
     }
-    put_attrs(s, item->move.sse, &attrs);
     s3_attrs_add(&attrs, s3_checksum_header(item->move.kind), item->move.value);
     s3_attrs_add(&attrs, "x-amz-checksum-type", "FULL_OBJECT");
     buf_clear(&r->command);

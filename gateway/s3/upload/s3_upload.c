@@ -299,7 +299,6 @@ static void job_in_worker(struct work *w)
                 .key = c->whole ? s3_upload_shared_key(u) : NULL,
                 .sse = u->sse,
                 .size_bytes = STORE_PUT_UNKNOWN};
-            envelope_attr(c->data, c->len, &u->envelope);
             u->put = store_put_open(u->store, &how);
         }
         rc = store_put_chunk(u->put, c->data, c->room, c->len,
@@ -337,8 +336,26 @@ static bool hand_over(struct s3_upload *u, struct workers *workers,
     return false;
 }
 
+bool s3_upload_check_sealing(struct s3_upload *u, const void *p, size_t len)
+{
+    const struct request *r = u->request;
+
+    envelope_attr(p, len, &u->envelope);
+    /* Neither a part nor an archive need begin as its object does. */
+    if (r->op == S3_OP_UploadPart || s3_snowball_asked(r) ||
+        !envelope_is_refused(r, &u->envelope)) {
+        return true;
+    }
+    s3_upload_fail(u, err_set(&u->err, ERR_POLICY, "the object is not sealed"),
+                   S3_OK);
+    return false;
+}
+
 static void start_job(struct s3_upload *u)
 {
+    if (u->put == NULL && u->status == 0) {
+        s3_upload_check_sealing(u, u->job.data, u->job.len);
+    }
     s3_claims_begin(&u->claims, u->job.data, u->job.len);
     s3_upload_count_job(u, u->job.len > OBJECT_PUT_SMALL_BYTES);
     if (!hand_over(

@@ -90,6 +90,10 @@ struct s3_upload {
 /* The first failure counts. */
 void s3_upload_fail(struct s3_upload *u, int status, enum s3_error error);
 void s3_upload_reply_failure(struct s3_upload *u);
+/* Loop: notes what the payload's first bytes say of its sealing. If the
+ * bucket's rules refuse it, the upload fails before a byte of it is stored
+ * (P7). */
+bool s3_upload_check_sealing(struct s3_upload *u, const void *p, size_t len);
 /* Compare what was received with what was said of it. */
 bool s3_upload_check_digests(struct s3_upload *u);
 /* All bytes are stored. The operation's handler now puts the object or part

@@ -5,7 +5,6 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/http_loop.h"
 #include "gateway/http/request.h"
-#include "gateway/s3/sealed/envelope.h"
 #include "gateway/s3/upload/s3_upload.h"
 #include "gateway/s3/upload/s3_upload_internal.h"
 #include "store/objects/bundle.h"
@@ -66,8 +65,8 @@ void s3_upload_small_whole(struct s3_upload *u)
 /* The digests have its bytes. */
 static void name_inline(struct s3_upload *u)
 {
-    envelope_attr(u->inline_bytes, (size_t)u->received, &u->envelope);
-    if (!s3_upload_check_digests(u)) {
+    if (!s3_upload_check_digests(u) ||
+        !s3_upload_check_sealing(u, u->inline_bytes, (size_t)u->received)) {
         s3_upload_reply_failure(u);
         return;
     }

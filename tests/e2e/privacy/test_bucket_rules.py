@@ -4,15 +4,18 @@ documents that the parser and the published schema must judge alike."""
 import json
 import os
 import re
+import tarfile
 import time
 from email.utils import parsedate_to_datetime
 
 import jsonschema
 import pytest
 
+from rig.s3.multipart_calls import complete, create
 from rig.s3.policy_example import DOCS, example
 from rig.server import run_godwit
-from rig.util import eventually, refused
+from rig.storage.traces import files_holding
+from rig.util import etag, eventually, refused
 from rig.year import Year
 
 SSE = {"ServerSideEncryption": "AES256"}
@@ -564,3 +567,43 @@ def test_every_partition_of_the_catalogue_obeys(make_server, tmp_path):
                            query=[("versionId", "null")])
         assert gone.status == 403, key
         assert raw.put("spread", "new" + key[3:], b"x").status == 403, key
+
+
+AGE_FILE = b"age-encryption.org/v1\n" + bytes(5000)
+
+
+def demand_end_to_end(server, bucket, tmp_path):
+    file = tmp_path / "policy.json"
+    file.write_text(json.dumps({**rule(prefix="sealed/", privacy={"sealing": "end-to-end"}), "bucket": bucket}))
+    server.cli("policy", "apply", str(file))
+
+
+def test_a_plain_upload_is_refused_before_it_reaches_a_disk(make_server, bucket_of, tmp_path):
+    server = make_server()
+    bucket, secret = bucket_of(server), b"a secret in plain words"
+    demand_end_to_end(server, bucket, tmp_path)
+    for count in (1, 10000):  # for the catalogue, and for the drives
+        reply = server.raw().put(bucket, "sealed/k", secret * count)
+        assert reply.status == 403 and b"end-to-end by rule a" in reply.body
+    assert not files_holding(server.data, [secret])
+    assert server.raw().put(bucket, "other", secret).status == 200
+
+
+def test_a_sealed_object_is_recognized_however_it_came(raw, server, bucket, tmp_path):
+    def upload(key, headers):
+        upload_id = create(raw, bucket, key, headers)
+        raw.request("PUT", bucket, key, {"uploadId": upload_id, "partNumber": "1"}, body=AGE_FILE)
+        return complete(raw, bucket, key, upload_id, [(1, etag(AGE_FILE))], headers)
+
+    demand_end_to_end(server, bucket, tmp_path)
+    encrypted = {"x-amz-server-side-encryption": "AES256"}  # MinIO's clients repeat it at the completion
+    assert upload("sealed/parts", encrypted).status == 200
+    for headers in ({}, encrypted):
+        assert upload("outside", headers).status == 200
+        assert raw.put(bucket, "sealed/copy", headers={"x-amz-copy-source": f"{bucket}/outside"}).status == 200
+    raw.put(bucket, "plain", b"words")
+    assert b"end-to-end" in raw.put(bucket, "sealed/copy", headers={"x-amz-copy-source": f"{bucket}/plain"}).body
+    member = tarfile.TarInfo("sealed/member")
+    member.size = len(AGE_FILE)
+    tar = member.tobuf() + AGE_FILE + bytes(-len(AGE_FILE) % 512 + 1024)
+    assert raw.put(bucket, "sealed/tar", tar, {"x-amz-meta-snowball-auto-extract": "true"}).status == 200
