@@ -121,10 +121,13 @@ static char *without_secrets(const char *uri)
     return (char *)buf_take(&out, &len);
 }
 
-/* A header that could break the line in words is not one of theirs. */
+/* Returns NULL for a text that could break the line into words or lines. */
 static const char *plain_word(const char *text)
 {
-    return text != NULL && strpbrk(text, " \t\"") == NULL ? text : NULL;
+    return text != NULL && strpbrk(text, " \"") == NULL &&
+                   !text_has_control(text, strlen(text))
+               ? text
+               : NULL;
 }
 
 static bool size_of(const struct request *r, uint64_t *size)

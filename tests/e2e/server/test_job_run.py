@@ -77,6 +77,21 @@ def test_an_access_log_is_delivered_before_its_interval(store):
                or store.raw().list_keys("lines"))
 
 
+def test_a_request_is_one_line_of_the_access_log(store):
+    s3, raw = store.client(), store.raw()
+    for name in ("asked", "asked-lines"):
+        s3.create_bucket(Bucket=name)
+    s3.put_bucket_logging(Bucket="asked", BucketLoggingStatus={
+        "LoggingEnabled": {"TargetBucket": "asked-lines", "TargetPrefix": ""}})
+    assert raw.get("asked", "k", query={"versionId": "abc\n"}).status == 400
+
+    def delivered():
+        run_job(store, "access-log")
+        log = b"".join(raw.get("asked-lines", key).body for key in raw.list_keys("asked-lines"))
+        return log if b"abc%0A" in log else None
+    assert all(b" asked [" in line for line in eventually(delivered).splitlines())
+
+
 def test_every_job_can_be_run(store):
     for job in status(store)["jobs"]:
         run_job(store, job["name"])
