@@ -235,6 +235,10 @@ struct request {
     uint64_t seen_waiting_us; /* since when ticks have seen its present wait */
     atomic_bool reads_remote; /* so a fault may be another store's */
     struct list_node node;    /* in http.c's list of requests */
+    /* A handler that was started on a worker may set this once, and return
+     * without a reply or any effect. It is then called again on these threads.
+     */
+    struct workers *again_on;
     struct buf values; /* of its effect on its bucket or object: s3_effect.h */
     bool values_stated;
     const char *tls_version; /* of the client, such as "1.3"; NULL: unknown */

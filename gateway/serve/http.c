@@ -46,6 +46,8 @@
 #include "store/logs/traffic.h"
 #include "store/witness/standing.h"
 
+/* A client gives up after a minute, and must not see an effect long after. */
+#define AGAIN_WITHIN_US ((uint64_t)50000000)
 #define DRAIN_MAX ((uint64_t)64 << 10) /* of a body that was refused */
 
 /* ---- metrics ---- */
@@ -465,6 +467,17 @@ void request_done(struct request *r)
     }
 }
 
+static void handle_again(struct request *r)
+{
+    if (clock_mono_us() - r->start_us < AGAIN_WITHIN_US) {
+        s3_operation(r->op)->handler(r);
+    } else {
+        reply_error(r, S3_SlowDown,
+                    "the request has waited too long for its turn; try again");
+    }
+    request_done(r);
+}
+
 static void handle_in_worker(struct request *r)
 {
     enum s3_body body = s3_operation(r->op)->body;
@@ -486,8 +499,13 @@ static void handle_in_worker(struct request *r)
         return;
     }
     s3_operation(r->op)->handler(r);
-    if (body != S3_BODY_FAST && r->status != 0) { /* FAST is done, and gone */
+    if (body == S3_BODY_FAST) { /* It is done, and gone. */
+        return;
+    }
+    if (r->status != 0) {
         request_done(r);
+    } else if (r->again_on != NULL) {
+        request_in_workers(r, r->again_on, handle_again);
     }
 }
 

@@ -213,10 +213,16 @@ static bool find_source(struct request *r, struct source *s)
     return s3_object_allowed(r, &s->reading, &s->object) && judge_source(r, s);
 }
 
+/* Returns false if a reply was made, or if the copy has to begin again on the
+ * threads that may wait for remotes. */
 static bool read_source(struct request *r, struct source *s)
 {
     bool read = find_source(r, s);
 
+    if (read && s->away && r->again_on == NULL) {
+        r->again_on = away_copiers(r->store);
+        return false;
+    }
     log_source(r, s, read);
     return read;
 }
@@ -228,25 +234,6 @@ static bool judge_size(struct request *r, uint64_t bytes)
                         "The specified copy source is larger than the "
                         "maximum allowable size for a copy source: %llu",
                         (unsigned long long)S3_PUT_MAX);
-}
-
-/* Copies the source's bytes. Only a few workers may wait for remotes. */
-static int move_bytes(const struct source *s, struct s3_move *m,
-                      struct err *err)
-{
-    int rc;
-
-    if (!s->away) {
-        return s3_move_bytes(m, err);
-    }
-    if (!away_wait_begin(m->store)) {
-        return err_set(
-            err, ERR_BUSY,
-            "too many copy requests are reading from remote stores; try again");
-    }
-    rc = s3_move_bytes(m, err);
-    away_wait_end(m->store);
-    return rc;
 }
 
 /* ---- CopyObject ---- */
@@ -516,7 +503,7 @@ static int check_source(const struct object_copy *c, struct err *err)
 
 /* A failed check, and ERR_PRECONDITION, may mean that the source has changed
  * since it was read. That is so if it has another body now, or has moved to a
- * remote. Then it returns true; otherwise a reply was made. */
+ * remote. Then it returns true; false is as for read_source. */
 static bool share_or_retry(struct object_copy *c)
 {
     struct request *r = c->request;
@@ -637,7 +624,7 @@ static bool rewrite_or_retry(struct object_copy *c)
     if (!judge_size(r, o->size_bytes) || !choose_kind(c, &m.kind)) {
         return false;
     }
-    rc = move_bytes(&c->source, &m, &err);
+    rc = s3_move_bytes(&m, &err);
     if (rc == 0) {
         copy_attrs(c, m.kind, summed ? m.value : NULL, &attrs);
         rc = propose_moved(c, &m, etag, &attrs, &err);
@@ -842,7 +829,7 @@ void s3_copy_part(struct request *r)
         read_source(r, &c.source) && s3_sse_new(r, &c.sse) &&
         s3_sse_open_source(r, &c.source.object, &c.sealed, c.key) &&
         parse_range(&c)) {
-        rc = move_bytes(&c.source, &c.move, &err);
+        rc = s3_move_bytes(&c.move, &err);
         if (rc == 0) {
             rc = propose_part(&c, &err);
         }

@@ -23,12 +23,13 @@
 
 /* A request fails when nothing has moved for this long. */
 #define STALL_MS 30000
-/* Reads from one remote that run at once, and that may wait for their turn. */
-#define READERS 16
+#define READERS 16 /* reads from one remote that run at once */
+/* Reads from one remote, or copies from all, that may wait for their turn. */
 #define WAITING_MAX 4096
 /* Read buffers may take one part in this many of the memory pool. */
 #define POOL_PARTS 8
-#define WORKER_PARTS 4
+/* Each copy fills a chunk, so there is one for this many of --workers. */
+#define WORKERS_PER_COPIER 4
 
 struct client {
     struct list_node node;
@@ -53,7 +54,7 @@ struct away {
     struct list_node clients, remotes, places;
     bool left;
     size_t buffer_bytes;
-    unsigned waiting; /* common workers that wait for a remote */
+    struct workers *copiers; /* NULL before the first copy */
     void (*on_read)(void *arg, const struct meta_away *a);
     void *on_read_arg;
 };
@@ -93,6 +94,7 @@ static void named_free_all(struct list_node *list)
 void away_leave(struct away *away)
 {
     struct list_node remotes;
+    struct workers *copiers;
 
     list_init(&remotes);
     pthread_mutex_lock(&away->mutex);
@@ -101,12 +103,16 @@ void away_leave(struct away *away)
         s3_client_break(LIST_OF(node, struct client, node)->s3);
     }
     list_move(&remotes, &away->remotes);
+    copiers = away->copiers;
+    away->copiers = NULL;
     pthread_mutex_unlock(&away->mutex);
+    workers_free(copiers);
     named_free_all(&remotes);
 }
 
 void away_free(struct away *away)
 {
+    workers_free(away->copiers);
     named_free_all(&away->remotes);
     named_free_all(&away->places);
     LIST_EACH_SAFE (node, &away->clients) {
@@ -287,23 +293,21 @@ struct workers *away_workers(struct store *store, const char *remote)
     return workers;
 }
 
-bool away_wait_begin(struct store *store)
+struct workers *away_copiers(struct store *store)
 {
+    unsigned threads =
+        (unsigned)(store->options->workers + WORKERS_PER_COPIER - 1) /
+        WORKERS_PER_COPIER;
     struct away *away = store->away;
-    bool may;
+    struct workers *workers;
 
     pthread_mutex_lock(&away->mutex);
-    may = (uint64_t)away->waiting * WORKER_PARTS < store->options->workers;
-    away->waiting += may;
+    if (!away->left && away->copiers == NULL) {
+        away->copiers = workers_new("remote copy", threads, WAITING_MAX);
+    }
+    workers = away->left ? store->workers : away->copiers;
     pthread_mutex_unlock(&away->mutex);
-    return may;
-}
-
-void away_wait_end(struct store *store)
-{
-    pthread_mutex_lock(&store->away->mutex);
-    store->away->waiting--;
-    pthread_mutex_unlock(&store->away->mutex);
+    return workers;
 }
 
 /* ---- memory ---- */

@@ -51,12 +51,9 @@ int away_confirm_absent(struct s3_client *client, const char *bucket,
 
 /* Returns the threads for reads from @remote. */
 struct workers *away_workers(struct store *store, const char *remote);
-/* One of the store's shared worker threads calls this function before it waits
- * for a remote store, and calls away_wait_end afterwards. The purpose is to
- * keep slow remotes from occupying all workers. Returns false if a quarter of
- * the workers are already waiting. */
-bool away_wait_begin(struct store *store);
-void away_wait_end(struct store *store);
+/* Returns the threads for requests that copy bytes from remotes. A copy keeps
+ * its thread to its end, so it must take neither the store's nor a reader's. */
+struct workers *away_copiers(struct store *store);
 
 /* Allocates a buffer for a read from a remote. The buffer has @wanted bytes if
  * the memory pool can spare that many, and otherwise @least bytes. Returns

@@ -681,6 +681,27 @@ def test_a_hanging_remote_delays_no_other_read(make_server, tmp, vault):
     assert store.get("away") == blob(SIZE)
 
 
+def test_copies_from_a_slow_remote_wait_for_their_turn(make_server, tmp, vault):
+    store = Store(make_server(*QUICK, "--workers", "2"), tmp, vault.url)
+    store.put_away("away", blob(SIZE))
+    source = {"Bucket": "photos", "CopySource": "photos/away"}
+    upload = store.s3.create_multipart_upload(Bucket="photos", Key="parts")["UploadId"]
+    vault.reads.clear()
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        try:
+            copies = [pool.submit(store.s3.copy_object, **source, Key=key) for key in "abc"]
+            copies += [pool.submit(store.s3.upload_part_copy, **source, Key="parts", UploadId=upload, PartNumber=n)
+                       for n in (1, 2, 3)]
+            wait(lambda: vault.waiting)
+            store.s3.put_object(Bucket="photos", Key="here", Body=blob(SIZE))  # needs a worker
+        finally:
+            vault.reads.set()
+        for copy in copies:
+            copy.result()
+    assert [store.get(key) for key in "abc"] == [blob(SIZE)] * 3
+    assert len(store.s3.list_parts(Bucket="photos", Key="parts", UploadId=upload)["Parts"]) == 3
+
+
 def test_a_class_at_another_godwit_is_emptied_and_removed(make_server, tmp):
     far = make_server()
     other = far.client()
