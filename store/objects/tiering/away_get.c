@@ -131,8 +131,29 @@ static int meaning_of(int rc, const struct err *err)
                : ERR_UNAVAILABLE;
 }
 
-/* Fills the window with the bytes that @f->get names. */
-static int fetch(struct fetch *f, struct err *err)
+/* Gets the data key and the client, before the first request. */
+static int prepare(struct away_get *g, struct err *err)
+{
+    static const uint8_t prefix[AEAD_PREFIX];
+    uint8_t key[MASTER_KEY];
+    int rc = 0;
+
+    if (g->a.sealed && g->stream == NULL) {
+        rc = master_keys_open(g->store, MASTER_S3, load_u32(g->wrapped), true,
+                              g->wrapped + sizeof(uint32_t), key, err);
+        g->stream = rc == 0 ? aead_stream_new(key, prefix) : NULL;
+        mem_wipe(key, sizeof key);
+    }
+    if (!g->a.sealed && g->reader != AWAY_FOR_STORE) {
+        away_note_read(g->store, &g->a);
+    }
+    if (rc == 0) {
+        rc = away_client_get(g->store, g->a.remote, &g->client, err);
+    }
+    return rc == 0 ? 0 : ERR_UNAVAILABLE;
+}
+
+static int request_window(struct fetch *f, struct err *err)
 {
     struct away_get *g = f->g;
     int rc = ERR_CLOSED;
@@ -146,6 +167,18 @@ static int fetch(struct fetch *f, struct err *err)
          i++) {
         g->window.len = 0;
         rc = s3_client_get_object(g->client, &f->get, err);
+    }
+    return rc;
+}
+
+/* Fills the window with the bytes that @f->get names. */
+static int fetch(struct fetch *f, struct err *err)
+{
+    struct away_get *g = f->g;
+    int rc = g->client == NULL ? prepare(g, err) : 0;
+
+    if (rc == 0) {
+        rc = request_window(f, err);
     }
     metric_add(metric_counter("godwit_away_read_bytes_total", NULL,
                               "Bytes of objects read from remotes."),
@@ -258,39 +291,13 @@ static int fill_sealed(struct away_get *g, size_t room, struct err *err)
     return rc;
 }
 
-/* Gets the data key and the client, before the first request. */
-static int prepare(struct away_get *g, struct err *err)
-{
-    static const uint8_t prefix[AEAD_PREFIX];
-    uint8_t key[MASTER_KEY];
-    int rc = 0;
-
-    if (g->a.sealed && g->stream == NULL) {
-        rc = master_keys_open(g->store, MASTER_S3, load_u32(g->wrapped), true,
-                              g->wrapped + sizeof(uint32_t), key, err);
-        g->stream = rc == 0 ? aead_stream_new(key, prefix) : NULL;
-        mem_wipe(key, sizeof key);
-    }
-    if (!g->a.sealed && g->reader != AWAY_FOR_STORE) {
-        away_note_read(g->store, &g->a);
-    }
-    if (rc == 0) {
-        rc = away_client_get(g->store, g->a.remote, &g->client, err);
-    }
-    return rc == 0 ? 0 : ERR_UNAVAILABLE;
-}
-
 static int fetch_window(struct away_get *g, struct err *err)
 {
     /* The range may begin and end inside a segment. */
     uint64_t need = sse_sealed_bytes(g->left) + 2 * SSE_SEALED;
     size_t wanted = need < g->window_bytes ? (size_t)need : g->window_bytes;
     size_t least = wanted < WINDOW_MIN ? wanted : WINDOW_MIN;
-    int rc = g->client == NULL ? prepare(g, err) : 0;
 
-    if (rc != 0) {
-        return rc;
-    }
     if (!away_buffer_new(g->store, least, wanted, &g->window)) {
         return err_set(err, ERR_NOMEM, "no memory for a read");
     }

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "meta/tables/classes/meta_away.h"
+#include "store/keys/master_keys.h"
 #include "store/objects/tiering/away_remote.h"
 #include "store/store.h"
 
@@ -146,6 +147,7 @@ static bool answers(struct store *store, const struct meta_away *a)
     struct s3_client *client = NULL;
     struct err err = {{0}};
     bool answered =
+        (!a->sealed || master_keys_check(store, MASTER_S3, true, &err) == 0) &&
         away_client_get(store, a->remote, &client, &err) == 0 &&
         is_answer(away_read_byte(client, a->bucket, a->key,
                                  a->version[0] != '\0' ? a->version : NULL,

@@ -1,5 +1,6 @@
 /* away_outage.h: remembers and reports that this server cannot read object data
- * from a remote, because the remote is unreachable or refuses.
+ * from a remote, because the remote is unreachable or refuses, or because a key
+ * for the read cannot be used.
  *
  * An outage belongs to a place: a storage class, or a bucket that is being
  * moved in. It begins with a read that fails. It ends when the remote answers

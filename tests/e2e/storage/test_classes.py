@@ -21,6 +21,7 @@ import time
 import botocore.exceptions
 import pytest
 
+from rig.jobs import run_job
 from rig.storage.mistakes import alarms
 from rig.events.receiver import Receiver
 from rig.server import PARTITIONS, run_godwit
@@ -700,6 +701,19 @@ def test_copies_from_a_slow_remote_wait_for_their_turn(make_server, tmp, vault):
             copy.result()
     assert [store.get(key) for key in "abc"] == [blob(SIZE)] * 3
     assert len(store.s3.list_parts(Bucket="photos", Key="parts", UploadId=upload)["Parts"]) == 3
+
+
+def test_status_names_a_disabled_key_that_stops_the_reads(store):
+    store.put_away("k", blob(SIZE))
+    store.server.cli("kms", "disable", "s3")
+    with refused(503):
+        store.get("k")
+    run_job(store.server, "away")  # The remote's answer to a retry must not end the alarm.
+    assert alarms(store.server) == {"class-read-failing"}
+    assert "the key s3 is disabled" in store.state()["read_trouble"]
+    store.server.cli("kms", "enable", "s3")
+    wait(lambda: not alarms(store.server))
+    assert store.get("k") == blob(SIZE)
 
 
 def test_a_class_at_another_godwit_is_emptied_and_removed(make_server, tmp):
