@@ -23,10 +23,14 @@ static int check_run(struct store *store, const uint8_t *manifest, size_t len,
         *silent |= rc != 0 && rc != ERR_CORRUPT;
         return rc == 0 ? 0 : err_wrap(err, ERR_CORRUPT, "not fetched yet");
     }
-    if (!is_away || !a.sealed || a.copy.len > 0) {
+    if (!is_away || !a.sealed) {
         return object_check(store->objects, manifest, len, silent, err);
     }
     rc = away_loss_get(store, &a, &loss, err);
+    /* A restored copy matters only if the remote's bytes are in doubt. */
+    if (a.copy.len > 0 && (rc != 0 || loss != META_AWAY_INTACT)) {
+        return object_check(store->objects, manifest, len, silent, err);
+    }
     return loss == META_AWAY_INTACT
                ? rc
                : err_set(err, ERR_CORRUPT,

@@ -10,6 +10,7 @@
 #include "object/object_get.h"
 #include "store/objects/sse.h"
 #include "store/objects/tiering/away_get.h"
+#include "store/objects/tiering/away_loss.h"
 #include "store/objects/tiering/away_remote.h"
 #include "store/store.h"
 
@@ -70,14 +71,14 @@ static int open_remote(struct store_get *s, const struct meta_away *a,
 }
 
 /* Opens a range of the run's stored bytes. They are at the remote of @a unless
- * that is NULL or has a restored copy. */
+ * that is NULL or has a restored copy that can be read. */
 static int open_stored(struct store_get *s, const struct meta_away *a,
                        const struct command_bytes *manifest, uint64_t offset,
                        uint64_t length, struct err *err)
 {
     int rc;
 
-    if (a != NULL && a->copy.len == 0) {
+    if (a != NULL && (a->copy.len == 0 || s->avoids_copies)) {
         return open_remote(s, a, offset, length, err);
     }
     close_remote(s);
@@ -449,14 +450,40 @@ static bool may_have_given_wrong_bytes(const struct store_get *s, int rc)
     return rc == ERR_CORRUPT && s->begun && s->get != NULL && s->stream == NULL;
 }
 
+/* Returns true if the read is in a restored copy, and the catalogue still names
+ * the same bytes at their remote. */
+static bool has_original(const struct store_get *s)
+{
+    struct command_bytes manifest = current_manifest(s);
+    enum meta_away_loss loss;
+    struct meta_away a;
+
+    return s->get != NULL &&
+           command_away_decode(manifest.p, manifest.len, &a) &&
+           away_loss_get(s->store, &a, &loss, NULL) == 0;
+}
+
+/* Returns true if the remote has given the bytes. Its error is of no use: for
+ * archived bytes, it would ask for a restore that has already been made. */
+static bool take_original(struct store_get *s, size_t max,
+                          struct object_bytes *out)
+{
+    close_run(s);
+    s->run_left = 0;
+    s->avoids_copies = true;
+    return take_from_run(s, max, out, &(struct err){{0}}) == 0;
+}
+
 int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
                    struct err *err)
 {
     int rc = take_from_run(s, max, out, err);
 
-    if (rc == 0 || may_have_given_wrong_bytes(s, rc) ||
-        !(avoid_wrong_shard(s) || follow_moved_run(s))) {
+    if (rc == 0 || may_have_given_wrong_bytes(s, rc)) {
         return rc;
+    }
+    if (!avoid_wrong_shard(s) && !follow_moved_run(s)) {
+        return has_original(s) && take_original(s, max, out) ? 0 : rc;
     }
     if (err != NULL) {
         err->text[0] = '\0';

@@ -48,6 +48,7 @@ struct store_get {
     bool is_copy;
     /* The remaining fields are private. */
     bool has_failed_to_open; /* a segment of the current run */
+    bool avoids_copies;      /* a restored copy has failed */
     bool begun;              /* some bytes were returned */
     struct meta_part part;   /* the current part, or a moved run */
     struct read_plan plan;   /* the parts after the first */

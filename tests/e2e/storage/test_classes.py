@@ -22,6 +22,7 @@ import botocore.exceptions
 import pytest
 
 from rig.jobs import run_job
+from rig.storage.drive_loss import destroy
 from rig.storage.mistakes import alarms
 from rig.events.receiver import Receiver
 from rig.server import PARTITIONS, run_godwit
@@ -714,6 +715,29 @@ def test_status_names_a_disabled_key_that_stops_the_reads(store):
     store.server.cli("kms", "enable", "s3")
     wait(lambda: not alarms(store.server))
     assert store.get("k") == blob(SIZE)
+
+
+def test_the_loss_of_a_restored_copy_loses_no_object(store, vault):
+    parts = [blob(SIZE, 1), blob(SIZE, 2)]
+    store.put_parts("k", parts, StorageClass="VAULT", ServerSideEncryption="AES256")
+    wait(lambda: store.where("k") == (set(), 2))
+    store.s3.restore_object(Bucket="photos", Key="k", RestoreRequest={"Days": 2})
+    wait(lambda: "expiry-date" in store.head("k")["Restore"])
+    store.server.stop()
+    for drive in range(3):
+        destroy(store.server.drive(drive))
+    store.server.flags.append("--accept-new-drives")
+    store.server.start()
+    store.s3 = store.server.client()
+    assert store.get("k") == b"".join(parts)
+    assert not store.admin("lost", bucket="photos")["lost"]
+
+    vault.frozen = set(vault.objects)
+    with refused(503, "ServiceUnavailable"):
+        store.get("k")
+    vault.objects.clear()
+    store.compare()
+    assert [v["key"] for v in store.admin("lost", bucket="photos")["lost"]] == ["k"]
 
 
 def test_a_class_at_another_godwit_is_emptied_and_removed(make_server, tmp):
