@@ -601,6 +601,16 @@ const struct job_kind recode_job = {
     .close = recode_close,
 };
 
+uint64_t recode_eta_s(const struct recode_progress *p, uint64_t spent_ms)
+{
+    if (p->bytes_done == 0 || p->bytes <= p->bytes_done) {
+        return 0;
+    }
+    /* The product of hours and terabytes does not fit into 64 bits. */
+    return (uint64_t)((double)spent_ms / 1000 / (double)p->bytes_done *
+                      (double)(p->bytes - p->bytes_done));
+}
+
 void recode_look(struct recode *r, struct recode_progress *out)
 {
     uint64_t spent;
@@ -620,8 +630,5 @@ void recode_look(struct recode *r, struct recode_progress *out)
     }
     spent = clock_mono_ms() - r->began_ms;
     pthread_mutex_unlock(&r->mutex);
-    if (out->bytes_done > 0 && out->bytes > out->bytes_done) {
-        out->eta_s =
-            spent * (out->bytes - out->bytes_done) / out->bytes_done / 1000;
-    }
+    out->eta_s = recode_eta_s(out, spent);
 }

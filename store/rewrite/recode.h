@@ -82,5 +82,7 @@ struct recode_progress {
     struct err waiting_reason;
 };
 void recode_look(struct recode *r, struct recode_progress *out);
+/* Estimates the rest of a walk that has taken @spent_ms so far. It is pure. */
+uint64_t recode_eta_s(const struct recode_progress *p, uint64_t spent_ms);
 
 #endif
