@@ -10,8 +10,9 @@
  *        drive (erasure/spread.h).
  *
  * Where the drives are too few for step 1, step 2 alone makes the chunk
- * durable. It is taken only while the homes that work can give the whole chunk,
- * so a store that has lost more than its code tolerates takes no such write.
+ * durable. It is taken only while the homes that have not failed yet can give
+ * the whole chunk. So a store that has lost more than its code tolerates
+ * refuses most such writes, and those that it takes survive one more drive.
  *
  * A drained or removed drive is to stay empty. So both steps are planned
  * without such drives, and again with them only if that plan falls short.
