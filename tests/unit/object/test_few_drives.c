@@ -334,6 +334,7 @@ static void a_drive_that_hangs_hides_no_substitute(void **state)
     struct pulse_ask ask;
 
     (void)state;
+    w->options.hedge_ms = 50; /* each range waits so long for the hung drive */
     open_in_order(w, 07);
     hang_reads(w, 3, &ask);
     assert_int_equal(world_get_all(w, &manifest, 1, NULL), 0);
