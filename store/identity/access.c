@@ -62,7 +62,9 @@ struct root_keys {
 struct lane {
     pthread_mutex_t mutex; /* guards all */
     struct root_keys root; /* a copy of that of struct access */
-    struct place users[PLACES], buckets[PLACES];
+    /* A client chooses the name that is looked up in @users, and a role has
+     * no secret. So roles must never be found there. */
+    struct place users[PLACES], roles[PLACES], buckets[PLACES];
 };
 
 struct access {
@@ -209,6 +211,7 @@ void access_free(struct access *a)
     for (unsigned i = 0; i < LANES; i++) {
         struct lane *l = &a->lanes[i];
         places_free(l->users, PLACES, user_drop);
+        places_free(l->roles, PLACES, user_drop);
         places_free(l->buckets, PLACES, bucket_drop);
         root_keys_free(&l->root);
         pthread_mutex_destroy(&l->mutex);
@@ -727,13 +730,12 @@ static int role_read(struct store *store, const char *name,
     return rc;
 }
 
-/* No access key has a '/', and every role. */
 int access_role(struct store *store, const char *row, struct access_user **out,
                 struct err *err)
 {
     struct lane *l = lane_of(store);
     struct counted *it = NULL;
-    int rc = look_up(store, &l->mutex, l->users, PLACES, row, role_read,
+    int rc = look_up(store, &l->mutex, l->roles, PLACES, row, role_read,
                      user_drop, ERR_NOT_FOUND, &it, err);
 
     *out = rc == 0 ? LIST_OF(it, struct access_user, counted) : NULL;

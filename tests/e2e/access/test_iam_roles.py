@@ -6,7 +6,11 @@ users that they made; each right is tried on objects.
 import boto3
 import botocore
 import pytest
+from botocore.auth import S3SigV4QueryAuth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
 
+from rig.access.access_keys import Key
 from rig.access.iam_client import document, iam_of, key_of, trust
 from rig.access.users import KEYS, code, store_with_users
 from rig.setups import REGION
@@ -231,3 +235,22 @@ def test_policies_know_the_session_of_a_role(store, alice):
         assert denied("*", condition) == who, condition
     alice.delete_role_policy(RoleName="guest", PolicyName="p")
     alice.delete_role(RoleName="guest")
+
+
+def test_the_name_of_a_role_is_no_access_key(store, root):
+    """A role has no secret, so a signature with an empty one must not stand for it."""
+    owner = store.client()
+    owner.create_bucket(Bucket="only-by-session")
+    owner.put_object(Bucket="only-by-session", Key="k", Body=b"x")
+    root.create_user(UserName="taker")
+    taker = Key(store, *key_of(root, "taker"))
+    arn = root.create_role(RoleName="busy", AssumeRolePolicyDocument=trust(
+        root.get_user(UserName="taker")["User"]["Arn"]))["Role"]["Arn"]
+    root.put_role_policy(RoleName="busy", PolicyName="all", PolicyDocument=document(EVERYTHING))
+    session = taker.session("assume_role", RoleArn=arn, RoleSessionName="me")
+    by_name = AWSRequest("GET", f"{store.endpoint}/only-by-session/k")
+    S3SigV4QueryAuth(Credentials("/role:busy", ""), "s3", REGION).add_auth(by_name)
+    by_session = session.s3.generate_presigned_url("get_object", {"Bucket": "only-by-session", "Key": "k"})
+    # Each I/O loop has a cache of its own, and connections take turns.
+    for url, answer in (by_session, "OK"), (by_name.url, "InvalidAccessKeyId"), (by_session, "OK"):
+        assert {session.send("GET", url) for _ in range(8)} == {answer}
