@@ -29,20 +29,44 @@ static void random_text(char *out, size_t len, const char *alphabet)
     out[len] = '\0';
 }
 
+/* The file has no escapes, so a part of a secret may look like a comment. */
+static bool reads_back(const struct buf *text, const char *section,
+                       const struct credentials *written)
+{
+    struct credentials c = {0};
+    bool same = credentials_parse((const char *)text->data, text->len, section,
+                                  &c, NULL) == 0 &&
+                strcmp(c.secret_key, written->secret_key) == 0;
+
+    credentials_free(&c);
+    return same;
+}
+
 int credentials_write(const char *path, const struct credentials *keys,
                       size_t count, struct err *err)
 {
     struct buf text = {0};
-    int rc;
+    int rc = 0;
 
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        const char *section = i == 0 ? "default" : "previous";
+
         buf_printf(&text,
-                   "%s]\naws_access_key_id = %s\n"
+                   "%s[%s]\naws_access_key_id = %s\n"
                    "aws_secret_access_key = %s\n",
-                   i == 0 ? "[default" : "\n[previous", keys[i].access_key,
+                   i == 0 ? "" : "\n", section, keys[i].access_key,
                    keys[i].secret_key);
+        if (!reads_back(&text, section, &keys[i])) {
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "%s cannot hold root's secret key as it is; give this "
+                         "server root's keys in GODWIT_ACCESS_KEY_ID and "
+                         "GODWIT_SECRET_ACCESS_KEY",
+                         path);
+        }
     }
-    rc = fs_write(path, text.data, text.len, 0600, err);
+    if (rc == 0) {
+        rc = fs_write(path, text.data, text.len, 0600, err);
+    }
     buf_wipe(&text);
     return rc;
 }
@@ -111,9 +135,8 @@ static int from_section(const struct buf *text, const char *section,
     int rc =
         credentials_parse((const char *)text->data, text->len, section, c, err);
 
-    if (rc == 0) { /* a key has no blank */
+    if (rc == 0) { /* an access key has no blank, but a secret may have some */
         c->access_key[strcspn(c->access_key, " \t")] = '\0';
-        c->secret_key[strcspn(c->secret_key, " \t")] = '\0';
         out->count++;
     }
     return rc;

@@ -28,7 +28,8 @@ bool credentials_are_replaced(struct store *store);
  * whatever their order. It is too short to confirm a guessed secret, but keep
  * it among the servers. Any thread may call this. */
 uint64_t credentials_mark(struct store *store);
-/* Writes one or two key pairs, the newest first, to DATA/credentials. */
+/* Writes one or two key pairs, the newest first, to DATA/credentials.
+ * Returns ERR_BAD_INPUT if a secret would be read back as another. */
 int credentials_save(const char *data, const struct credentials *keys,
                      size_t count, struct err *err);
 /* The same to any file. */

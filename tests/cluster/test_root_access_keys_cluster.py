@@ -90,3 +90,15 @@ def test_root_keys_are_replaced_server_by_server(tell):
             tell(member, NEW)
             eventually(lambda: lists(member, OLD) == "InvalidAccessKeyId")
             assert account(member.endpoint, NEW) == before
+
+
+def test_who_joins_stores_no_part_of_a_secret():
+    phrase = ("PHRASEKEY", "phrase #1 of root")
+    with Cluster(1, start=False) as c:
+        first = c.members[0]
+        first.keys = variables(phrase, OLD)
+        c.start()
+        second = c.add("z2")
+        second.keys, second.may_end = {}, True
+        assert second.spawn(first.peer_address, first.token()).ended() != 0
+        assert "cannot hold root's secret key" in second.log()

@@ -152,6 +152,14 @@ def test_keys_that_cannot_be_read_change_nothing(make_server, text, why):
     assert done.returncode == 2 and why in done.stderr
 
 
+def test_a_secret_of_several_words_counts_as_a_whole(make_server):
+    s = make_server()
+    phrase = ("PHRASEKEY", "correct horse battery staple")
+    reload(s, phrase)
+    eventually(lambda: lists(s, phrase) == "OK")
+    assert lists(s, (phrase[0], "correct")) == "SignatureDoesNotMatch"
+
+
 def account_is_kept(s):
     """The catalogue has root's name."""
     db = sqlite3.connect(f"file:{s.data}/meta/catalogue.db?mode=ro", uri=True)
