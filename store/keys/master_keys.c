@@ -522,12 +522,12 @@ int master_keys_derive(struct store *store, const char *name, uint32_t *number,
     return rc;
 }
 
-int master_keys_derive_own(struct store *store, uint32_t *number,
+int master_keys_derive_own(struct store *store, uint32_t *number, bool wait,
                            const char *info, uint8_t out[MASTER_KEY],
                            struct err *err)
 {
     struct opened o;
-    int rc = find_any(store, MASTER_S3, *number, false, &o, err);
+    int rc = find_any(store, MASTER_S3, *number, wait, &o, err);
 
     if (rc == 0) {
         *number = derive_for(&o, info, out);

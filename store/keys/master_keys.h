@@ -120,8 +120,8 @@ int master_keys_derive(struct store *store, const char *name, uint32_t *number,
                        bool wait, const char *info, uint8_t out[MASTER_KEY],
                        struct err *err);
 /* Like master_keys_derive for "s3", but for what the server itself needs in
- * order to serve. It also works while that key is disabled, and never waits. */
-int master_keys_derive_own(struct store *store, uint32_t *number,
+ * order to serve. It also works while that key is disabled. */
+int master_keys_derive_own(struct store *store, uint32_t *number, bool wait,
                            const char *info, uint8_t out[MASTER_KEY],
                            struct err *err);
 /* Derives the same key from a stored @row, without a store. Returns false if

@@ -61,7 +61,7 @@ int secret_seal(struct store *store, const char *purpose, const char *owner,
     uint8_t key[MASTER_KEY];
     uint32_t number = 0;
     int rc =
-        master_keys_derive(store, MASTER_S3, &number, true, purpose, key, err);
+        master_keys_derive_own(store, &number, true, purpose, key, err);
 
     if (rc == 0) {
         seal_with(key, number, owner, secret, out);
@@ -81,7 +81,7 @@ int secret_open(struct store *store, const char *purpose, const char *owner,
         return err_set(err, ERR_MISMATCH, "the stored secret is damaged");
     }
     number = load_u32(sealed);
-    rc = master_keys_derive(store, MASTER_S3, &number, true, purpose, key, err);
+    rc = master_keys_derive_own(store, &number, true, purpose, key, err);
     return rc == 0 ? open_with(key, owner, sealed, len, out, err) : rc;
 }
 
@@ -134,7 +134,7 @@ int secret_encrypt(struct store *store, enum meta_secret_kind kind,
         return err_set(err, ERR_BAD_INPUT, "secret: is longer than %d bytes",
                        PLAIN_MAX);
     }
-    if (master_keys_derive_own(store, &number, kinds[kind].purpose, key, err) !=
+    if (master_keys_derive_own(store, &number, false, kinds[kind].purpose, key, err) !=
         0) {
         return err_wrap(err, ERR_UNAVAILABLE, "the secret cannot be encrypted");
     }
@@ -183,7 +183,7 @@ int secret_read(struct store *store, enum meta_secret_kind kind,
         return 0;
     }
     rc = parse(stored, &s)
-             ? master_keys_derive_own(store, &s.number, kinds[kind].purpose,
+             ? master_keys_derive_own(store, &s.number, false, kinds[kind].purpose,
                                       key, err)
              : err_set(err, ERR_MISMATCH, "it is damaged");
     if (rc == 0) {

@@ -9,8 +9,10 @@
  * Releases before 0.3.0 stored secret keys and the secrets of event targets in
  * plaintext. Their *stored* form is therefore either that plaintext, or
  * META_SECRET_PREFIX followed by the base64 of the sealed secret. The job
- * "secrets" (store/secrets/secrets.h) decides when encryption begins. These
- * secrets stay usable while "s3" is disabled, which must not lock users out.
+ * "secrets" (store/secrets/secrets.h) decides when encryption begins.
+ *
+ * All secrets stay usable while "s3" is disabled. That blocks the key's
+ * objects, and must not lock users out or stop the work with other stores.
  *
  * Threads: any; functions that block say so.
  */

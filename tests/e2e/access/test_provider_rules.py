@@ -13,7 +13,8 @@ from botocore.credentials import Credentials
 
 from rig.access.iam_client import document, iam_of
 from rig.server import Server
-from rig.access.signin import PATIENT, Session, by_token, code_for, failure, refusal, signed_sts, sts, with_photos
+from rig.access.signin import (PATIENT, Session, by_console, by_token, code_for, failure, refusal, signed_sts, sts,
+                               with_photos)
 from rig.util import eventually
 
 from rig.access.issuer import Issuer, Key
@@ -222,6 +223,14 @@ def test_a_code_works_once_and_only_with_its_verifier(raw, corp):
     corp.person = {"groups": ["readers"], "key": Key("first", "ES256")}
     assert "signature" in refusal(redeem(code_for(corp, "mine")))[1]
     assert "no provider" in refusal(redeem(fields, ConfigName="other"))[1]
+
+
+def test_people_sign_in_while_the_default_master_key_is_disabled(store, raw, corp):
+    store.cli("kms", "disable", "s3")
+    try:
+        assert Session(raw, by_console(raw, "corp", corp)).may() == "get"
+    finally:
+        store.cli("kms", "enable", "s3")
 
 
 def test_the_secret_is_stored_sealed_and_never_shown(store, corp):
