@@ -568,7 +568,9 @@ static int consult(struct issuers *s, const struct record_row *p,
         uint64_t now_ms = clock_elapsed_ms();
         bool old = i->set == NULL || now_ms - i->fetched_ms > REFRESH_MS;
         rc = judge(i, key_id, t, now_ms);
-        if (rc == ERR_MISMATCH || (rc == 0 && (!old || i->fetching)) || asked) {
+        /* A provider may have put another key under a known id. */
+        if (asked || (rc != ERR_NOT_FOUND && !old) ||
+            (rc == 0 && i->fetching)) {
             break;
         }
         if (i->fetching && s->waiting == ISSUER_WAITING_MAX) {

@@ -106,6 +106,12 @@ static void a_sign_out_outlasts_its_session(void **state)
     "\",\"x\":\""                                                             \
     "fslzPgYAGhguhX4iU88PjhXfkRhvpdBjne6jH8DBHxs\","                          \
     "\"y\":\"adc5QKAP7lIF0NtUdn-ur4uWaKpAC9x7wE1hLF-b-dw\"}]}"
+/* Another key with the id "a": the curve's base point. */
+#define EARLIER_KEY_SET \
+    "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{\"keys\":[{\"kty\":\"EC\"," \
+    "\"crv\":\"P-256\",\"kid\":\"a\"," \
+    "\"x\":\"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY\"," \
+    "\"y\":\"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU\"}]}"
 #define TOKEN                                     \
     "eyJhbGciOiJFUzI1NiJ9.e30."                   \
     "8TDaQoIVVSBO-Ge1IjpNNnow4osvk0E99lSJ73vLm9O" \
@@ -128,6 +134,7 @@ static void keys_are_fetched_as_promised(void **state)
 {
     static const char down[] = "HTTP/1.1 503 Down\r\nContent-Length: 0\r\n\r\n";
     static const struct canned_reply replies[] = {
+        {.text = EARLIER_KEY_SET, .close = true},
         {.text = KEY_SET("a"), .close = true},
         {.text = KEY_SET("a"), .close = true},
         {.text = KEY_SET("b"), .close = true},
@@ -141,15 +148,17 @@ static void keys_are_fetched_as_promised(void **state)
         int rc;
         unsigned fetches;
     } steps[] = {
-        {1, "a", 0, 1},
-        {HOUR_MS + 1, "a", 0, 2}, /* the hourly fetch starts no pause */
-        {0, "b", 0, 3},
-        {0, "a", ERR_MISMATCH, 3}, /* it was withdrawn */
-        {ISSUER_PAUSE_MS - 1, "c", ERR_MISMATCH, 3},
-        {1, "c", ERR_MISMATCH, 4},
-        {24 * HOUR_MS, "b", 0, 5},
-        {1, "b", ERR_UNAVAILABLE, 5},
-        {ISSUER_PAUSE_MS, "b", ERR_UNAVAILABLE, 6},
+        {1, "a", ERR_MISMATCH, 1},
+        {HOUR_MS, "a", ERR_MISMATCH, 1},
+        {1, "a", 0, 2}, /* the provider has put a new key under the same id */
+        {HOUR_MS + 1, "a", 0, 3}, /* the hourly fetch starts no pause */
+        {0, "b", 0, 4},
+        {0, "a", ERR_MISMATCH, 4}, /* it was withdrawn */
+        {ISSUER_PAUSE_MS - 1, "c", ERR_MISMATCH, 4},
+        {1, "c", ERR_MISMATCH, 5},
+        {24 * HOUR_MS, "b", 0, 6},
+        {1, "b", ERR_UNAVAILABLE, 6},
+        {ISSUER_PAUSE_MS, "b", ERR_UNAVAILABLE, 7},
     };
     static const struct clock_ops fake = {.real_ms = fake_ms,
                                           .mono_us = fake_us};
