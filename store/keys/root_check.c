@@ -142,6 +142,10 @@ const char *root_check_untested(const struct store *store)
 {
     const struct server_options *o = store->options;
 
+    if (root_source_is_stream(store)) {
+        return "The root key came through a pipe, so whether the next start "
+               "would get it is not tested.";
+    }
     if (o->master_key_command == NULL || may_run_command(o)) {
         return "";
     }

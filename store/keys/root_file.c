@@ -136,7 +136,8 @@ static bool watch_source(struct store *store)
     struct err err = {{0}};
     int rc = 0;
 
-    if (o->master_key_command == NULL && master_keys_root(store, root)) {
+    if (o->master_key_command == NULL && !root_source_is_stream(store) &&
+ master_keys_root(store, root)) {
         rc = o->master_key_passphrase != NULL
                  ? check_passphrase(store, root, &err)
                  : check_source(store, root, &err);

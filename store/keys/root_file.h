@@ -25,7 +25,7 @@ int root_file_write(struct store *store, const struct root_keys *keys,
 int root_file_may_write(struct store *store, struct err *err);
 /* Raises or clears the alarms "root-key-file" and "root-key-none". Returns
  * false if the root key is not in its file. It does not run the command of
- * --master-key-command. */
+ * --master-key-command, and does not read a pipe. */
 bool root_file_watch(struct store *store);
 /* Returns 0 if DATA has the note that the operator keeps a copy of the current
  * root key. With @confirms, it writes that note. */

@@ -103,12 +103,18 @@ static int read_file(const struct store *store, struct root_keys *out,
     return rc;
 }
 
-/* A pipe or a terminal gives its content only once. */
 static bool is_stream(const char *path)
 {
     struct stat st;
 
-    return path != NULL && stat(path, &st) == 0 && !S_ISREG(st.st_mode);
+    return path != NULL && stat(path, &st) == 0 && !S_ISREG(st.st_mode) &&
+           !S_ISDIR(st.st_mode);
+}
+
+bool root_source_is_stream(const struct store *store)
+{
+    return is_stream(store->options->master_key) ||
+           is_stream(store->options->master_key_passphrase);
 }
 
 int root_source_read(const struct store *store, struct root_keys *out,
@@ -119,8 +125,7 @@ int root_source_read(const struct store *store, struct root_keys *out,
                                         .notice_ms = NOTICE_MS};
     int rc;
 
-    if (command.text == NULL && !is_stream(o->master_key) &&
-        !is_stream(o->master_key_passphrase)) {
+    if (command.text == NULL && !root_source_is_stream(store)) {
         return read_file(store, out, err);
     }
     pthread_mutex_lock(&command_mutex);

@@ -32,6 +32,9 @@ char *root_source_file(const struct store *store);
  */
 bool root_source_is_provided(const struct store *store);
 bool root_source_is_none(const struct store *store);
+/* Returns true if the source is a pipe or a terminal, which gives its content
+ * only once and may block a second reader for ever. */
+bool root_source_is_stream(const struct store *store);
 /* Returns a description of where the root keys come from, for use in error
  * messages. The caller frees it. */
 char *root_source_text(const struct store *store);

@@ -1,8 +1,10 @@
 """Goal: a server notices that the source of a provided root key has lost it, while it can still
 save the data. It runs a key command no more often than it was allowed to, and never quotes it."""
 import json
+import os
 import shutil
 import subprocess
+import threading
 
 import pytest
 
@@ -123,3 +125,12 @@ def test_a_rehearsal_reads_a_provided_file(make_server, tmp_path):
     assert rehearse(s).returncode == 0
     (tmp_path / "key").unlink()
     assert "would lack the root key" in rehearse(s).stderr
+
+
+def test_a_pipe_is_read_only_by_the_start(make_server, tmp_path):
+    pipe = tmp_path / "pipe"
+    os.mkfifo(pipe)
+    threading.Thread(target=pipe.write_text, args=(KEY,), daemon=True).start()
+    s = make_server("--master-key", str(pipe))
+    done = rehearse(s)
+    assert done.returncode == 0 and "came through a pipe" in done.stdout
