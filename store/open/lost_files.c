@@ -109,3 +109,17 @@ int lost_files_credentials(struct store *store, struct err *err)
     }
     return rc;
 }
+
+bool lost_files_have_root_key(const struct store *store,
+                              const uint8_t mark[ROOT_MARK])
+{
+    struct root_keys keys = {.count = 0};
+    struct buf files = {0};
+    bool have;
+
+    read_files(store, &keys, &files);
+    have = files.len > 0 && root_keys_find(&keys, mark) != NULL;
+    buf_wipe(&files);
+    mem_wipe(&keys, sizeof keys);
+    return have;
+}

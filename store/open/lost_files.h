@@ -1,10 +1,15 @@
 /* lost_files.h: takes DATA/credentials, and a DATA/master.key that is damaged,
  * from the drives' mirror. The drives must be arranged (drive_set.h).
  *
- * Threads: the thread that starts the server.
+ * Threads: the thread that starts the server, unless a function says otherwise.
  */
 #ifndef GODWIT_STORE_LOST_FILES_H
 #define GODWIT_STORE_LOST_FILES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "crypto/root_key.h"
 
 struct err;
 struct store;
@@ -15,5 +20,9 @@ int lost_files_root_key(struct store *store, int status, struct err *err);
 /* It does nothing if the file is there.
  */
 int lost_files_credentials(struct store *store, struct err *err);
+/* Returns true if a start would get the root key with this @mark back from the
+ * drives of this server. Any thread that may block can call it. */
+bool lost_files_have_root_key(const struct store *store,
+                              const uint8_t mark[ROOT_MARK]);
 
 #endif

@@ -21,6 +21,7 @@
 #include "store/keys/root_change.h"
 #include "store/keys/root_file.h"
 #include "store/keys/root_source.h"
+#include "store/open/lost_files.h"
 #include "store/options.h"
 #include "store/secrets/secrets.h"
 #include "store/store.h"
@@ -122,12 +123,36 @@ static void warn_of_devices(struct request *r)
     }
 }
 
+/* A new key would destroy the shares, which may be the last copy. The current
+ * root key is the one whose mark begins the newest version of "s3". */
+static int check_drives_lack_key(struct store *store, struct err *err)
+{
+    struct meta_master_key *keys = NULL;
+    const struct meta_master_key *newest = NULL;
+    size_t count = 0;
+    int rc = meta_master_keys(store->meta, false, &keys, &count, err);
+
+    for (size_t i = 0; i < count; i++) {
+        newest = strcmp(keys[i].name, MASTER_S3) == 0 ? &keys[i] : newest;
+    }
+    if (newest != NULL && lost_files_have_root_key(store, newest->wrapped)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the drives still have the root key; start this server "
+                     "without --master-key none to get it back");
+    }
+    free(keys);
+    return rc;
+}
+
 static int replace_lost_root(struct request *r, const struct command_actor *by,
                              struct err *err)
 {
     struct buf loss = {0};
     int rc = root_may_replace_lost(r->store, err);
 
+    if (rc == 0) {
+        rc = check_drives_lack_key(r->store, err);
+    }
     if (rc == 0 && !admin_param_is_true(r, "accept-loss")) {
         rc = root_loss_describe(r->store, &loss, err);
     }

@@ -15,6 +15,7 @@ from rig import util
 from rig.edge import edge_device
 from rig.edge.edge_agent import Device, enroll, versioned_bucket, wait_for
 from rig.server import run_godwit
+from rig.storage.mirrored import lose_key_shares
 from rig.util import MIB
 
 BACKLOG = {"small": b"21.5", "medium": util.blob(100000), "large": util.blob(3 * MIB)}
@@ -276,6 +277,7 @@ def test_a_backlog_waits_for_a_lost_root_key(make_device, old):
     key_file = pathlib.Path(old.data, "master.key")
     lost = key_file.read_text()
     key_file.unlink()
+    lose_key_shares(old)
     old.flags += ["--master-key", "none"]
     old.start()
     del old.flags[-2:]

@@ -7,6 +7,7 @@ import pathlib
 import pytest
 
 from rig.server import run_godwit
+from rig.storage.mirrored import lose_key_shares
 from rig.util import eventually
 
 S3 = [("x-amz-server-side-encryption", "AES256")]
@@ -38,6 +39,7 @@ def start_without_key(s):
     s.stop()
     lost = s.key_file.read_text()
     s.key_file.unlink()
+    lose_key_shares(s)
     s.flags += ["--master-key", "none"]
     s.start()
     del s.flags[-2:]
@@ -101,6 +103,18 @@ def test_a_key_in_its_file_is_not_given_up(store):
     refused = kms(s.restart(), "root", "rotate", "--accept-loss")
     assert "try a start without --master-key none" in refused.stderr
     assert s.key_file.read_text() == key
+
+
+def test_a_key_on_the_drives_is_not_given_up(store, tmp_path):
+    drives = [tmp_path / f"drive{n}" for n in range(6)]
+    for drive in drives:
+        drive.mkdir()
+    s = store(*(f"--drive={drive}" for drive in drives))
+    eventually(lambda: s.cli("catalogue", "rehearse", check=False).returncode == 0)
+    start_without_key(s)  # It spares the drives outside the data folder.
+    refused = kms(s, "root", "rotate", "--accept-loss")
+    assert refused.returncode == 1 and "the drives still have the root key" in refused.stderr
+    assert s.restart().raw().get("bkt", "k").body == b"secret"
 
 
 def test_encrypted_data_is_given_up_only_on_request_and_returns_with_its_key(

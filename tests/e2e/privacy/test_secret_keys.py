@@ -18,6 +18,7 @@ from rig.events.receiver import Receiver
 from rig.s3.s3http import S3
 from rig.server import run_godwit
 from rig.remotes.site_group import Site, settle
+from rig.storage.mirrored import lose_key_shares
 from rig.storage.traces import catalogue_files_with, stored_secrets
 from rig.util import eventually
 
@@ -47,6 +48,7 @@ def lose_root_key(s):
     path = pathlib.Path(s.data, "master.key")
     lost = path.read_text()
     path.unlink()
+    lose_key_shares(s)
     s.flags += ["--master-key", "none"]
     s.start()
     del s.flags[-2:]

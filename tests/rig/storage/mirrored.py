@@ -73,3 +73,9 @@ def await_one_base(server, other_than=()):
                 and status(server)["mirror"]["state"] == "kept" and bases[0])
 
     return eventually(settled, timeout=90, what="one base on all drives")
+
+
+def lose_key_shares(server):
+    """Takes the root key off the drives in the data folder of a stopped server."""
+    for share in glob.glob(f"{server.data}/drives/*/*/key-*"):
+        os.remove(share)
