@@ -738,7 +738,7 @@ paths:
                       changed_ms: {$ref: "#/components/schemas/Ms"}
                       clean: {type: boolean}
                       unclean: {type: array, items: {type: integer}, description: "Servers with traces of the one before"}
-                      aside: {type: string, description: "As of an erasure"}
+                      aside: {type: string, description: "What you must remove on this server: an old catalogue as for an erasure, or a master.key that a provided key has replaced"}
                       unused_key: {type: boolean, description: "This server's master.key keeps an unused key until the next rotation"}
                   secrets:
                     type: object

@@ -86,6 +86,22 @@ int root_file_write(struct store *store, const struct root_keys *keys,
 
 /* ---- watching ---- */
 
+bool root_file_is_stale(struct store *store)
+{
+    char *path = root_source_file(store);
+    struct root_keys found = {.count = 0};
+    uint8_t root[ROOT_KEY];
+    bool is_stale = root_source_is_provided(store) &&
+                    master_keys_root(store, root) &&
+                    root_keys_load(path, NULL, &found, NULL) == 0 &&
+                    !root_keys_has(&found, root);
+
+    mem_wipe(&found, sizeof found);
+    mem_wipe(root, sizeof root);
+    free(path);
+    return is_stale;
+}
+
 static int check_source(struct store *store, const uint8_t root[ROOT_KEY],
                         struct err *err)
 {

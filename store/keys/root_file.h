@@ -23,6 +23,11 @@ int root_file_write(struct store *store, const struct root_keys *keys,
 /* Returns the error that root_file_write would return for the file's content.
  */
 int root_file_may_write(struct store *store, struct err *err);
+/* Returns true if the operator provides the root key, and DATA/master.key is
+ * left from before that, with only earlier keys. A file with the current key
+ * may be the operator's own source, so it is never stale. */
+bool root_file_is_stale(struct store *store);
+
 /* Raises or clears the alarms "root-key-file" and "root-key-none". Returns
  * false if the root key is not in its file. It does not run the command of
  * --master-key-command, and does not read a pipe. */

@@ -96,13 +96,19 @@ static int show_root(struct request *r, struct json_writer *w, struct err *err)
         mem_wipe(root, sizeof root);
     }
     if (rc == 0) {
-        c.has_own_traces = changed.entry != 0 && keeps_unused_key(store);
+        bool keeps_unused = changed.entry != 0 && keeps_unused_key(store);
+        bool is_stale = changed.entry != 0 && root_file_is_stale(store);
+
+        c.has_own_traces = keeps_unused || is_stale;
+        if (is_stale && c.aside == NULL) { /* the operator must remove it */
+            c.aside = root_source_file(store);
+        }
         json_write_object(w, "root");
         json_write_text(w, "mark", hex);
         json_write_text(w, "source", source);
         json_write_u64(w, "changed_ms", changed.changed_ms);
         cleanness_json(w, &c, changed.entry, NULL, true);
-        json_write_bool(w, "unused_key", c.has_own_traces);
+        json_write_bool(w, "unused_key", keeps_unused);
         json_write_end(w);
         rc = secrets_json(store, w, err);
     }

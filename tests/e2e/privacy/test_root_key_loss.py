@@ -82,6 +82,17 @@ def test_a_provided_key_is_never_stored_but_can_be_replaced(store, tmp_path, opt
     assert s.restart(kill=True).raw().get("bkt", "k").body == b"secret"
 
 
+def test_the_file_from_before_a_provided_key_is_a_trace(store, tmp_path):
+    s = store()
+    source = tmp_path / "key"
+    source.write_text(OTHER_KEY + s.key_file.read_text())
+    s.flags += ["--master-key", str(source)]
+    assert kms(s.restart(), "root", "rotate").returncode == 0
+    assert f"remain until you remove {s.key_file}" in kms(s, "root").stdout
+    s.key_file.unlink()
+    eventually(lambda: "root key on disk: none" in kms(s, "root").stdout)
+
+
 def test_a_store_without_encrypted_data_gets_a_new_key_and_backups(store, tmp_path):
     s = store(encrypted=False)
     start_without_key(s)
