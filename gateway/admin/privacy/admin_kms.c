@@ -16,6 +16,7 @@
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/keys/meta_retired.h"
 #include "meta/tables/users/meta_user.h"
+#include "store/documents/s3_encryption.h"
 #include "store/erase/cleanness.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/root_change.h"
@@ -267,6 +268,22 @@ static int show_root_error(struct request *r, int rc, const struct err *err)
     return rc == ERR_PRECONDITION ? admin_show_error(r, rc, err) : rc;
 }
 
+/* Uploads take "alias/NAME" for NAME, and "aws/s3" for "s3". So they could not
+ * select a key with such a name. */
+static int create_key(struct request *r, const char *name, uint32_t *number,
+                      const struct command_actor *by, struct err *err)
+{
+    char selected[META_MASTER_NAME_MAX + 1];
+
+    if (s3_sse_key_name(name, selected) && strcmp(selected, name) != 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "name: uploads that name %s get the key %s, so use that "
+                       "name instead",
+                       name, selected);
+    }
+    return master_keys_add(r->store, name, false, number, by, err);
+}
+
 /* ?name=NAME and what to do: create, rotate, disable or enable; or ?root, to
  * have another root key; or ?save-root, to write the root key's file again. */
 int admin_master_key_set(struct request *r, struct err *err)
@@ -301,7 +318,7 @@ int admin_master_key_set(struct request *r, struct err *err)
                        META_MASTER_NAME_MAX);
     }
     if (request_param(r, "create") != NULL) {
-        rc = master_keys_add(r->store, name, false, &number, &by, err);
+        rc = create_key(r, name, &number, &by, err);
     } else if (request_param(r, "rotate") != NULL) {
         rc = master_keys_add(r->store, name, true, &number, &by, err);
     } else if (request_param(r, "disable") != NULL ||

@@ -642,3 +642,10 @@ def test_the_client_of_aws(server, keys, raw, bucket, tmp):
     assert raw.head(bucket, "copy").headers[KEY_ID] == bucket
     told = aws("s3api", "head-object", "--bucket", bucket, "--key", "kms")
     assert json.loads(told.stdout)["SSEKMSKeyId"] == bucket
+
+
+def test_no_key_gets_a_name_by_which_uploads_select_another(make_server):
+    s = make_server()
+    for name, selected in ("alias/pay", "pay"), ("aws/s3", "s3"):
+        done = s.cli("kms", "add", name, check=False, text=True)
+        assert done.returncode == 2 and f"get the key {selected}," in done.stderr
