@@ -445,6 +445,32 @@ static bool has_whole_buckets(struct statement *s)
                       &s->resources[MINIO_ON_OBJECTS_BUCKET]);
 }
 
+/* MinIO checks the ACLs of objects on their bucket, so a Deny for a part of a
+ * bucket misses them there. Here it holds for all actions that it names. */
+static void deny_object_acls(struct rewriting *w, struct statement *s)
+{
+    struct set names[2] = {{0}, {0}};
+    const struct minio_action *row;
+
+    if (!s->deny || s->negated || s->setting.anonymous ||
+        set_equals(&s->resources[MINIO_ON_OBJECT],
+                   &s->resources[MINIO_ON_OBJECTS_BUCKET])) {
+        return;
+    }
+    for (size_t i = 0; (row = minio_actions_row(i)) != NULL; i++) {
+        struct minio_action by_name = *row;
+
+        by_name.by = row->name;
+        if (row->scope == MINIO_ON_OBJECTS_BUCKET &&
+            minio_actions_cover(s->actions, true, &by_name)) {
+            set_add(&names[(row->traits & MINIO_ALSO_INCIDENTAL) != 0],
+                    row->name);
+        }
+    }
+    add_piece(w, s, &names[0], &s->resources[MINIO_ON_OBJECT], false);
+    add_piece(w, s, &names[1], &s->resources[MINIO_ON_OBJECT], true);
+}
+
 static void add_s3(struct rewriting *w, struct statement *s, struct coverage *c)
 {
     struct set names = {0};
@@ -459,6 +485,7 @@ static void add_s3(struct rewriting *w, struct statement *s, struct coverage *c)
             add_piece(w, s, &c->names[i][0], &s->resources[i], false);
             add_piece(w, s, &c->names[i][1], &s->resources[i], true);
         }
+        deny_object_acls(w, s);
     }
     /* MinIO tells every reader that an object is missing. This needs no
      * resource or condition, because Godwit checks s3:GetObject as well. */

@@ -90,6 +90,8 @@ def test_policies_of_service_accounts(store, tmp):
 @pytest.mark.parametrize("statements, refused", [
     ([allow("PutObject", "*")], "put-public put-with-hold"),
     ([ALL, deny("PutBucketPolicy", "pay")], "put-public"),
+    ([ALL, deny("*", "pay/home/ada/*")],
+     "get-acl:home/ada/a put-acl:home/ada/a put-version-acl:home/ada/a"),
     ([ALL, deny("ListBucketVersions PutObjectVersionTagging", "*")],
      "list-versions put-version-tags"),
     ([ALL, deny("ListBucket", "*")], "list-versions")])
