@@ -92,7 +92,7 @@ static char *canonical_field(const char *line, size_t len)
             blank = true;
             continue;
         }
-        if (blank && b.data[b.len - 1] != ':') {
+        if (blank && b.len > name + 1) {
             buf_char(&b, ' '); /* of many one, at the ends none */
         }
         blank = false;
@@ -111,6 +111,24 @@ static int by_name(const void *a, const void *b)
     return order != 0 ? order : (xl > yl) - (xl < yl);
 }
 
+/* Takes @field, and returns the new count. The values of a name that repeats
+ * are joined in their order. */
+static size_t add_field(char **fields, size_t count, char *field)
+{
+    for (size_t i = 0; i < count; i++) {
+        char *first = fields[i];
+
+        if (by_name(&first, &field) == 0) {
+            fields[i] = mem_printf("%s,%s", first, strchr(field, ':') + 1);
+            free(first);
+            free(field);
+            return count;
+        }
+    }
+    fields[count] = field;
+    return count + 1;
+}
+
 static size_t collect_fields(const struct buf *lines, const char *host,
                              char **out)
 {
@@ -122,7 +140,7 @@ static size_t collect_fields(const struct buf *lines, const char *host,
         size_t len = strcspn(p, "\r\n");
         char *field = n < SIGNED_MAX ? canonical_field(p, len) : NULL;
         if (field != NULL) {
-            out[n++] = field;
+            n = add_field(out, n, field);
         }
         p += len;
         p += strspn(p, "\r\n");

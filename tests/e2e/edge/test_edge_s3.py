@@ -283,3 +283,12 @@ def test_the_backlog_moves_to_a_corrected_bucket(make, store, flags):
     agent.start()
     agent.flush()
     assert {key: read(store, agent, key)[0] for key in sent} == sent
+
+
+@pytest.mark.parametrize("fields", [{"x-amz-meta-note": '{"a": 1}'},
+                                    {"x-amz-meta-note": "2", "x-amz-meta-other": "", "X-Amz-Meta-Note": "1"}])
+def test_any_metadata_is_signed_as_the_store_expects(make, store, fields):
+    agent = make()
+    assert agent.ask("PUT", f"/{agent.bucket}/k", b"1", fields)[0] == 200
+    agent.flush()
+    assert read(store, agent, "k")[0] == b"1"
