@@ -221,7 +221,8 @@ static const char *const invalid_codes[] = {
     "NoSuchUpload",
     /* Its name. */
     "InvalidURI", "KeyTooLong", "KeyTooLongError", "XMinioInvalidObjectName",
-    "XMinioObjectExistsAsDirectory", "XMinioParentIsObject",
+    "XMinioInvalidResourceName", "XMinioObjectExistsAsDirectory",
+    "XMinioParentIsObject",
     /* Its headers or its conditions. */
     "InvalidTag", "MetadataTooLarge", "PreconditionFailed",
     "RequestHeaderSectionTooLarge", NULL};

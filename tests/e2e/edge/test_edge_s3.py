@@ -292,3 +292,13 @@ def test_any_metadata_is_signed_as_the_store_expects(make, store, fields):
     assert agent.ask("PUT", f"/{agent.bucket}/k", b"1", fields)[0] == 200
     agent.flush()
     assert read(store, agent, "k")[0] == b"1"
+
+
+def test_a_name_that_minio_refuses_holds_up_no_other(tmp_path, odd):
+    Odd.script = [(400, "XMinioInvalidResourceName")]
+    agent = S3Agent(tmp_path, odd, "inbox", ("a", "b"), "--hours", util.distant_hours())
+    try:
+        agent.give("./k", b"1")
+        assert "the refused objects stay on the device" in agent.command("flush").stderr
+    finally:
+        agent.kill()
