@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "base/wire.h"
 #include "crypto/prim.h"
 #include "edge-agent/link/s3_sign.h"
 #include "edge-agent/sync/sync_internal.h"
@@ -224,7 +225,8 @@ static bool fits_tar(const struct spool_object *o, const char *bucket,
         meta.count == 0 && meta.header_count == 0 && meta.content_type == NULL;
     intake_meta_free(&meta);
     return plain && bucket != NULL && tar_path_key(key, &as) == NULL &&
-           as == key && key[strlen(key) - 1] != '/';
+           as == key && strstr(key, "//") == NULL &&
+           key[strlen(key) - 1] != '/';
 }
 
 /* Add to the tar in f->body. False: it does not go there. */
@@ -264,18 +266,34 @@ static bool add_member(struct flight *f, uint64_t id, char **bucket)
     return fits;
 }
 
+/* The access key may be limited to the device's prefix. A store that does not
+ * unpack the tar keeps it, so its name must differ from that of any other, also
+ * of another device. Returns a text to free(). */
+static char *tar_path(const struct flight *f, const char *bucket)
+{
+    const char *prefix = strchr(f->sync->place, '/');
+    struct buf path = {0};
+
+    buf_printf(&path, "/%s", bucket);
+    text_uri_encode(&path, prefix, strlen(prefix), true);
+    buf_printf(&path, "godwit-edge-%llu%020llu.tar",
+               (unsigned long long)f->ids[0],
+               (unsigned long long)load_u64(f->md5));
+    return (char *)path.data;
+}
+
 static void send_tar(struct flight *f, const char *bucket)
 {
     static const char fields[] =
         "Content-Type: application/x-tar\r\n"
         "x-amz-meta-snowball-auto-extract: true\r\n";
-    char *path = mem_printf("/%s/godwit-edge-%llu.tar", bucket,
-                            (unsigned long long)f->ids[0]);
-    struct uplink_request r = {.method = "PUT", .path = path, .fields = fields};
+    char *path;
+    struct uplink_request r = {.method = "PUT", .fields = fields};
 
     tar_end(&f->body);
     prim_md5(f->body.data, f->body.len, f->md5);
     f->request = S3_TAR;
+    r.path = path = tar_path(f, bucket);
     r.body = f->body.data;
     r.body_len = f->body.len;
     sync_send(f, FLIGHT_BATCH, &r, on_done);

@@ -5,6 +5,7 @@ Method: our own store as one that knows S3 alone (signatures are judged by it,
 and by no code of the agent), and a fake one that misbehaves.
 """
 import hashlib
+import json
 import os
 import re
 import subprocess
@@ -300,5 +301,37 @@ def test_a_name_that_minio_refuses_holds_up_no_other(tmp_path, odd):
     try:
         agent.give("./k", b"1")
         assert "the refused objects stay on the device" in agent.command("flush").stderr
+    finally:
+        agent.kill()
+
+
+def test_tars_need_no_right_outside_the_prefix(make, store):
+    agent = make("--snowball", "--prefix", "cam 1/", "--hours", util.distant_hours())
+    store.boto.put_bucket_policy(Bucket=agent.bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [{
+        "Effect": "Deny", "Principal": "*", "Action": "s3:PutObject",
+        "NotResource": f"arn:aws:s3:::{agent.bucket}/cam 1/*"}]}))
+    agent.give("cam%201/k", b"1")
+    agent.flush()
+    assert versions(store, agent.bucket) == {"cam 1/k": 1}
+
+
+def test_a_tar_that_stays_packed_replaces_no_other(tmp_path, odd):
+    for name in "ab":
+        (tmp_path / name).mkdir()
+        agent = S3Agent(tmp_path / name, odd, "inbox", ("a", "b"), "--snowball", "--hours", util.distant_hours())
+        try:
+            agent.give(name, b"1")
+            agent.command("flush")
+        finally:
+            agent.kill()
+    assert len({seen[0] for seen in Odd.seen if re.fullmatch(r"/inbox/godwit-edge-\d+\.tar", seen[0])}) == 2
+
+
+def test_a_key_that_unpacking_would_change_goes_into_no_tar(tmp_path, odd):
+    agent = S3Agent(tmp_path, odd, "inbox", ("a", "b"), "--snowball")
+    try:
+        agent.give("a//b", b"1")
+        agent.flush()
+        assert [seen[0] for seen in Odd.seen] == ["/inbox/a//b"]
     finally:
         agent.kill()
