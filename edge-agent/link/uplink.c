@@ -737,7 +737,7 @@ void uplink_send(struct uplink *l, const struct uplink_request *r,
     CHECK(l->done == NULL && done != NULL);
     buf_free(&l->head_out);
     buf_printf(&l->head_out, "%s %s HTTP/1.1\r\nHost: %s\r\n", r->method,
-               r->path, l->url.authority);
+               r->path, r->host != NULL ? r->host : l->url.authority);
     if (r->hold_ms == 0) { /* it would be an eighth of a poll's traffic */
         buf_str(&l->head_out, "User-Agent: godwit-edge/" GODWIT_VERSION "\r\n");
     }

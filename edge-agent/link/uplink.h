@@ -69,6 +69,7 @@ void uplink_free(struct uplink *l);
 
 struct uplink_request {
     const char *method, *path;
+    const char *host;   /* for the field Host; NULL: the URL's authority */
     const char *fields; /* lines that each end in CR LF, or NULL */
     const void *body;   /* kept until done; NULL: none */
     size_t body_len;

@@ -323,6 +323,9 @@ bool sync_landed(struct flight *f, int code, const struct uplink_answer *a,
     if (f->sync->trust != NULL || f->sync->store != NULL) {
         sync_learn(f->sync, a->head, clock_mono_ms() - f->begun_ms);
     }
+    if (f->sync->store != NULL && sync_s3_change_host(f, a)) {
+        return false;
+    }
     judge_floor(f->sync, a->head);
     return a->status != 412 ||
            !sync_listen_heed_erasure(f->sync->listen, a->head);

@@ -46,6 +46,7 @@ struct flight {
     uint64_t sent_before;                       /* bytes of its uplink */
     size_t bytes;                               /* of its body */
     enum { S3_PUT, S3_TAR, S3_DELETE } request; /* to a store */
+    bool without_port;     /* in its field Host; see sync_s3_change_host */
     uint8_t md5[PRIM_MD5]; /* of its body, if that is an upload to S3 */
 };
 
@@ -106,6 +107,7 @@ struct sync {
     char *place;                 /* "BUCKET/PREFIX" */
     const struct s3_keys *store; /* its keys; NULL: the cluster */
     bool snowball;         /* the store takes many small objects in one tar */
+    bool without_port;     /* see sync_s3_change_host */
     struct device_id id;   /* empty with a store */
     struct uplink_url url; /* of the last request */
     struct uplink_url gateways[UPLINK_URLS_MAX];
@@ -336,6 +338,10 @@ void sync_put_meta(struct sync *s, const struct spool_object *o,
                    struct buf *out);
 /* Sign the request; its fields are then those in f->fields. */
 void sync_s3_sign(struct flight *f, struct uplink_request *r);
+/* A proxy may drop the default port from the field Host, or add it, and so
+ * spoil the signature. If @a may mean that, the next request has the other
+ * form. Returns true if that is to be tried at once, without a failure. */
+bool sync_s3_change_host(const struct flight *f, const struct uplink_answer *a);
 
 /* sync_large.c: one upload at a time, a request after the other. */
 void sync_large_start(struct flight *f, uint64_t id);

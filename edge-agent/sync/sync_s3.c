@@ -25,13 +25,22 @@
 /* Stored bytes; larger ones go by themselves. */
 #define SMALL_MAX (256U * 1024)
 
+/* An IPv6 address keeps its port, because @u has it without brackets. */
+static bool has_default_port(const struct uplink_url *u)
+{
+    return u->port == (u->tls ? 443 : 80) && strchr(u->host, ':') == NULL;
+}
+
 void sync_s3_sign(struct flight *f, struct uplink_request *r)
 {
     struct sync *s = f->sync;
+    const char *host = s->without_port && has_default_port(&s->url)
+                           ? s->url.host
+                           : s->url.authority;
     bool known;
     const struct s3_sign_request sr = {.method = r->method,
                                        .path = r->path,
-                                       .host = s->url.authority,
+                                       .host = host,
                                        .fields = r->fields,
                                        .body = r->body,
                                        .body_len = r->body_len,
@@ -40,6 +49,8 @@ void sync_s3_sign(struct flight *f, struct uplink_request *r)
     buf_clear(&f->fields);
     s3_sign(s->store, &sr, &f->fields);
     r->fields = (const char *)f->fields.data;
+    r->host = host;
+    f->without_port = s->without_port;
 }
 
 /* ---- answers ---- */
@@ -56,6 +67,19 @@ struct s3_outcome sync_s3_classify(const struct uplink_answer *a,
                                      a->head};
 
     return s3_answer_classify(&answer, e);
+}
+
+bool sync_s3_change_host(const struct flight *f, const struct uplink_answer *a)
+{
+    struct sync *s = f->sync;
+    const struct s3_outcome o = sync_s3_classify(a, &(struct s3_expected){0});
+
+    if (strcmp(o.code, "SignatureDoesNotMatch") != 0 ||
+        !has_default_port(&s->gateways[f->gateway])) {
+        return false;
+    }
+    s->without_port = !f->without_port;
+    return s->without_port;
 }
 
 /* Only the cluster's message is added, because another store's may be anything.

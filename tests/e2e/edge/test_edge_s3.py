@@ -5,10 +5,12 @@ Method: our own store as one that knows S3 alone (signatures are judged by it,
 and by no code of the agent), and a fake one that misbehaves.
 """
 import hashlib
+import http.server
 import json
 import os
 import re
 import subprocess
+import threading
 import time
 
 import pytest
@@ -335,3 +337,30 @@ def test_a_key_that_unpacking_would_change_goes_into_no_tar(tmp_path, odd):
         assert [seen[0] for seen in Odd.seen] == ["/inbox/a//b"]
     finally:
         agent.kill()
+
+
+@pytest.mark.parametrize("host, requests", [("localhost:80", 2), ("localhost", 3)])
+def test_a_proxy_may_drop_the_default_port_from_the_host(tmp_path, host, requests):
+    """nginx does so with `proxy_set_header Host $host`. The mock is also the agent's --proxy, so it needs no port 80."""
+    class Behind(Odd):
+        def do_CONNECT(self):
+            self.send_response(200)
+            self.end_headers()
+
+        def do_PUT(self):
+            Odd.script = [200 if self.headers["Host"] == host else (403, "SignatureDoesNotMatch")]
+            super().do_PUT()
+
+    Odd.seen = []
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Behind) as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        agent = S3Agent(tmp_path, "http://localhost", "inbox", ("a", "b"), "--hours", util.distant_hours(),
+                        "--proxy", f"http://127.0.0.1:{server.server_address[1]}")
+        try:
+            for key in "ab":
+                agent.give(key, b"1")
+                agent.flush()
+            assert len(Odd.seen) == requests
+        finally:
+            agent.kill()
+            server.shutdown()
