@@ -10,6 +10,7 @@
 #include "base/json/json_tree.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "crypto/seal/seal_name.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/ring/ring_format.h"
@@ -24,7 +25,7 @@ struct strays {
     const struct json_node *keep_rules; /* of the new enrolment, or NULL */
     uint64_t unkept,
         unkept_bytes; /* queued, although such a rule covers them */
-    bool drops;
+    bool drops, moves;
 };
 
 static bool is_below(const char *place, const char *key, size_t len)
@@ -48,6 +49,17 @@ bool backlog_is_outside(const char *place, const char *key, size_t len)
            !backlog_is_relative(place, key, len);
 }
 
+/* Returns how many bytes a move takes from the start of @key. */
+static size_t origin_len(const char *from, const char *key, size_t len)
+{
+    const char *slash = memchr(key, '/', len);
+
+    if (slash == NULL || strcmp(from, BACKLOG_WHOLE_NAMES) == 0) {
+        return 0;
+    }
+    return is_below(from, key, len) ? strlen(from) : (size_t)(slash - key) + 1;
+}
+
 bool backlog_rename(const char *from, const char *to, const char *key,
                     size_t len, struct buf *out)
 {
@@ -57,10 +69,63 @@ bool backlog_rename(const char *from, const char *to, const char *key,
     if (to == NULL || slash == NULL || is_below(to, key, len)) {
         return false;
     }
-    skip = is_below(from, key, len) ? strlen(from) : (size_t)(slash - key) + 1;
+    skip = origin_len(from, key, len);
     buf_str(out, to);
     buf_append(out, key + skip, len - skip);
     return true;
+}
+
+/* Returns true if @s holds the key of @o under another of the @origins, to
+ * which it adds that of @o. */
+static bool has_namesake(struct spool *s, const struct spool_object *o,
+                         const char *from, struct config_list *origins)
+{
+    size_t skip = origin_len(from, o->key, o->key_len);
+    char *own = mem_strndup(o->key, skip);
+    bool is_new = true;
+    uint64_t id = 0;
+
+    for (size_t i = 0; i < origins->count && id == 0; i++) {
+        struct buf name = {0};
+
+        if (strcmp(origins->items[i], own) == 0) {
+            is_new = false;
+            continue;
+        }
+        buf_str(&name, origins->items[i]);
+        buf_append(&name, o->key + skip, o->key_len - skip);
+        (void)spool_find(s, (char *)name.data, name.len, &id, NULL);
+        buf_free(&name);
+    }
+    if (is_new) {
+        config_list_add(origins, own);
+    } else {
+        free(own);
+    }
+    return id != 0;
+}
+
+bool backlog_would_collide(struct spool *s, const char *from, const char *to)
+{
+    struct config_list origins = {0};
+    struct buf text = {0};
+    struct spool_object o;
+    bool found = false;
+
+    for (uint64_t id = 0; !found && (id = spool_next(s, id)) != 0;) {
+        found = spool_get(s, id, &o, &text, NULL) == 0 &&
+                backlog_is_outside(to, o.key, o.key_len) &&
+                has_namesake(s, &o, from, &origins);
+    }
+    if (found) {
+        log_line(LOG_WARN,
+                 "objects of different buckets have the same key, so the "
+                 "moved keys begin with their old bucket",
+                 NULL);
+    }
+    names_free(origins.items, origins.count);
+    buf_free(&text);
+    return found;
 }
 
 /* Returns the place of an identity, or "" if it cannot be told. free() it. */
@@ -130,6 +195,9 @@ static void count_in(struct spool *s, void *arg)
     struct strays *out = arg;
     struct buf text = {0};
 
+    if (out->moves && backlog_would_collide(s, out->from, out->to)) {
+        out->from = BACKLOG_WHOLE_NAMES;
+    }
     for (uint64_t id = 0; (id = spool_next(s, id)) != 0;) {
         struct spool_object o;
         out->held++;
@@ -238,7 +306,8 @@ int backlog_judge(const char *data, enum backlog_fate fate,
     struct json_tree *policy = offered_policy(next);
     struct strays strays = {
         .keep_rules = json_at(json_tree_root(policy), "policy.keep"),
-        .drops = fate == BACKLOG_DROP};
+        .drops = fate == BACKLOG_DROP,
+        .moves = fate == BACKLOG_MOVE};
     char *from, *to;
     int code = 0;
 
@@ -247,6 +316,10 @@ int backlog_judge(const char *data, enum backlog_fate fate,
                : mem_strdup("");
     strays.from = from;
     strays.to = to = place_of(next, &strays.sealed_names);
+    /* An earlier move to the same place may not be finished. */
+    if (present.moved_to != NULL && strcmp(present.moved_to, to) == 0) {
+        strays.from = present.moved_from;
+    }
     if ((fate != BACKLOG_DROP || strays.were_sealed) && *to != '\0') {
         code = backlog_inspect(data, count_in, &strays, err);
         if (code == 0) {
@@ -257,10 +330,7 @@ int backlog_judge(const char *data, enum backlog_fate fate,
     if (fate == BACKLOG_DROP && *to != '\0') {
         next->drop_outside = mem_strdup(to);
     } else if (code == 0 && strays.count > 0) {
-        /* An earlier move to the same place may not be finished. */
-        bool again =
-            present.moved_to != NULL && strcmp(present.moved_to, to) == 0;
-        next->moved_from = mem_strdup(again ? present.moved_from : from);
+        next->moved_from = mem_strdup(strays.from);
         next->moved_to = mem_strdup(to);
     }
     /* They were acknowledged for delivery, and a ring could overwrite them. */

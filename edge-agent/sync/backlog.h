@@ -28,11 +28,18 @@ bool backlog_is_relative(const char *place, const char *key, size_t len);
 
 enum backlog_fate { BACKLOG_ASK, BACKLOG_MOVE, BACKLOG_DROP };
 
+/* As the origin of a move, this keeps the old buckets in the new keys. */
+#define BACKLOG_WHOLE_NAMES "/"
+
 /* Appends the name of @key in the place @to: without @from, or without its
  * bucket if it is not below @from. Returns false, with nothing appended, if it
  * is below @to already, or if @to is NULL. */
 bool backlog_rename(const char *from, const char *to, const char *key,
                     size_t len, struct buf *out);
+
+/* Returns true, and warns, if a move from @from to @to would give one name to
+ * objects of different buckets in @s. It must then keep their whole names. */
+bool backlog_would_collide(struct spool *s, const char *from, const char *to);
 
 /* Returns true if @place is not NULL, and @key is neither below it nor
  * relative. */

@@ -694,6 +694,16 @@ static int check_spool(const struct sync *s, struct err *err)
         (unsigned long long)s->memory.sequence);
 }
 
+/* With --s3-endpoint, no enrolment has looked at the backlog. */
+static void keep_moved_apart(struct sync *s)
+{
+    if (s->store != NULL && s->id.moved_to != NULL &&
+        backlog_would_collide(s->spool, s->id.moved_from, s->id.moved_to)) {
+        free(s->id.moved_from);
+        s->id.moved_from = mem_strdup(BACKLOG_WHOLE_NAMES);
+    }
+}
+
 static void make_flights(struct sync *s, const struct sync_options *o)
 {
     struct uplink_options uo = {.url = &s->url,
@@ -783,6 +793,7 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
         .message = "dropped a damaged object that can no longer be read"};
     list_init(&s->waiters);
     loop_timer_init(&s->wake, on_wake);
+    keep_moved_apart(s);
     make_flights(s, o);
     sync_strand(s, &c->recipient);
     sync_large_resume(s);

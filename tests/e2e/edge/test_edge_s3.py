@@ -18,7 +18,7 @@ import pytest
 from rig.edge import edge_device
 from rig.edge import odd_server
 from rig import util
-from rig.edge.edge_agent import EDGE, GODWIT, S3Agent
+from rig.edge.edge_agent import EDGE, GODWIT, Agent, S3Agent, enroll
 from rig.edge.odd_server import Odd
 
 odd = odd_server.odd  # a fixture
@@ -364,3 +364,27 @@ def test_a_proxy_may_drop_the_default_port_from_the_host(tmp_path, host, request
         finally:
             agent.kill()
             server.shutdown()
+
+
+@pytest.mark.parametrize("enrols", [False, True])
+@pytest.mark.parametrize("second, expected", [("rear/1", {"front/1", "rear/1"}), ("rear/2", {"1", "2"})])
+def test_a_moved_object_replaces_none_of_another_bucket(tmp_path, store, enrols, second, expected):
+    bucket, url = f"moved-{enrols:d}-{second[-1]}", f"https://127.0.0.1:{store.port}"
+    store.boto.create_bucket(Bucket=bucket)
+    agent = Agent(tmp_path)
+    try:
+        agent.put("front/1", b"front")
+        agent.put(second, b"rear")
+        agent.stop()
+        if enrols:
+            code = edge_device.enrolment_code(store, bucket, bucket, "--recipient", agent.recipient)
+            assert enroll(agent.data, url, code, "--backlog", "move").returncode == 0
+        else:
+            (tmp_path / "keys").write_text("\n".join(store.credentials))
+            agent.flags = ["--s3-endpoint", url, "--s3-ca", store.tls_ca, "--bucket", bucket,
+                           "--access-key-file", str(tmp_path / "keys"), "--backlog", "move"]
+        agent.start()
+        assert agent.command("flush").returncode == 0
+        assert {key.removeprefix(bucket + "/") for key in versions(store, bucket)} == expected
+    finally:
+        agent.kill()
