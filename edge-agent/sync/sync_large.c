@@ -850,7 +850,7 @@ void sync_large_start(struct flight *f, uint64_t id)
             l->step = ASK;
         }
         sync_used(s, id);
-        if (l->is_reference ||
+        if (l->is_reference || (id <= s->sent && l->size <= BATCH_OBJECT_MAX) ||
             spool_index_get(spool_held(s->spool), id)->refusal != 0) {
             s->resized =
                 larger_u64(s->resized, id); /* a batch may have had it */

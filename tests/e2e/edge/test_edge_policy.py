@@ -560,3 +560,24 @@ def test_many_large_texts_at_once_are_all_kept(device):
         flags, body = seal_reference.open_envelope(device.own, raw)
         assert flags == raw[5] and (flags == 1 or body == text)
     assert small == 4
+
+
+def test_a_batch_that_the_budget_repeats_in_parts_is_no_sign_of_a_copy(tmp_path):
+    def store_and_fail(handler, body):
+        gateway.fault = None
+        gateway.batch(1, body)
+        handler.answer(503)
+
+    gateway = edge_gateway.Gateway(tmp_path)
+    d = edge_agent.FakeDevice(tmp_path, gateway, "--data-day", "100KiB")
+    try:
+        picture = os.urandom(72 * KIB)
+        d.flush()
+        gateway.fault = lambda handler, path: path.endswith("/batch") and store_and_fail
+        d.put("inbox/picture", picture)
+        d.wait(lambda: gateway.parts > 0)
+        d.flush()
+        d.proper({"inbox/picture": picture})
+    finally:
+        d.kill()
+        gateway.stop()
