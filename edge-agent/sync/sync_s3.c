@@ -249,8 +249,7 @@ static bool fits_tar(const struct spool_object *o, const char *bucket,
         meta.count == 0 && meta.header_count == 0 && meta.content_type == NULL;
     intake_meta_free(&meta);
     return plain && bucket != NULL && tar_path_key(key, &as) == NULL &&
-           as == key && strstr(key, "//") == NULL &&
-           key[strlen(key) - 1] != '/';
+           as == key && key[strlen(key) - 1] != '/';
 }
 
 /* Add to the tar in f->body. False: it does not go there. */

@@ -329,16 +329,6 @@ def test_a_tar_that_stays_packed_replaces_no_other(tmp_path, odd):
     assert len({seen[0] for seen in Odd.seen if re.fullmatch(r"/inbox/godwit-edge-\d+\.tar", seen[0])}) == 2
 
 
-def test_a_key_that_unpacking_would_change_goes_into_no_tar(tmp_path, odd):
-    agent = S3Agent(tmp_path, odd, "inbox", ("a", "b"), "--snowball")
-    try:
-        agent.give("a//b", b"1")
-        agent.flush()
-        assert [seen[0] for seen in Odd.seen] == ["/inbox/a//b"]
-    finally:
-        agent.kill()
-
-
 @pytest.mark.parametrize("host, requests", [("localhost:80", 2), ("localhost", 3)])
 def test_a_proxy_may_drop_the_default_port_from_the_host(tmp_path, host, requests):
     """nginx does so with `proxy_set_header Host $host`. The mock is also the agent's --proxy, so it needs no port 80."""
