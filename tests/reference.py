@@ -4,7 +4,7 @@
 usage: tests/reference.py [BUILD]
 
 Run it after you change an option, a help text, a metric, a condition key, a limit, a feature's level, or
-a command or table of the catalogue, and after you add a round of trials.
+a command or table of the catalogue, and after you add a round of trials or a review.
 """
 from __future__ import annotations
 
@@ -22,6 +22,7 @@ from collections.abc import Iterator
 import reference_catalogue
 import reference_levels
 import reference_limits
+import reference_reviews
 import reference_trials
 from rig.access import key_table
 from rig.beside_minio import listed
@@ -265,6 +266,11 @@ def trials_page() -> str:
     return f"{read('bench/results/trials.md').partition(MADE)[0]}{MADE}\n\n{reference_trials.table()}"
 
 
+def reviews_page() -> str:
+    """Only the table of parts is made, which ends the page."""
+    return f"{read('bench/results/reviews.md').partition(MADE)[0]}{MADE}\n\n{reference_reviews.table()}"
+
+
 def maturity_page() -> str:
     """Only the table of levels is made."""
     before, _, rest = read(reference_levels.PAGE).partition(f"{MADE}\n\n")
@@ -277,6 +283,7 @@ def main() -> None:
                                  **catalogue_files(),
                                  reference_levels.PAGE: maturity_page(),
                                  "bench/results/trials.md": trials_page(),
+                                 "bench/results/reviews.md": reviews_page(),
                                  "docs/reference/CAPACITY.md": capacity_page(),
                                  "docs/reference/MINIO.md": minio_page(),
                                  "docs/reference/ACCESS.md": access_page()}

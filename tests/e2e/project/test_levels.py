@@ -13,6 +13,7 @@ from rig.server import GODWIT, run_godwit
 
 import reference
 import reference_levels
+import reference_reviews
 import reference_trials
 from reference import read
 from reference_trials import Situation
@@ -65,15 +66,38 @@ def test_the_page_of_maturity_lists_the_levels_of_the_table():
     assert reference.maturity_page() == read(reference_levels.PAGE), "run tests/reference.py"
 
 
-def test_only_an_area_that_has_passed_its_trials_is_stable():
+def test_only_an_area_that_has_passed_its_trials_and_reviews_is_stable():
     assert set(reference_trials.AREAS.values()) <= {feature.name for feature in FEATURES}
     passed = {name for area, name in reference_trials.AREAS.items()
-              if reference_trials.area_passes(reference_trials.rounds(area))}
+              if reference_trials.area_passes(reference_trials.rounds(area)) and reference_reviews.area_passes(area)}
     assert {feature.name for feature in FEATURES if feature.level == "stable"} <= passed
 
 
 def test_the_table_of_trials_is_current():
     assert reference.trials_page() == read("bench/results/trials.md"), "run tests/reference.py"
+
+
+def test_the_table_of_reviews_is_current():
+    assert reference.reviews_page() == read("bench/results/reviews.md"), "run tests/reference.py"
+
+
+def test_every_room_and_every_review_belongs_to_one_part():
+    parts = reference_reviews.parts()
+    folders = [*re.search(r"^FOLDERS := (.*)", read("Makefile"), re.M)[1].split(), "console", "python/godwit_sealed"]
+    rooms = {os.path.dirname(path) for folder in folders for kind in ("[ch]", "js", "py")
+             for path in glob.glob(f"{folder}/**/*.{kind}", root_dir=ROOT, recursive=True)}
+    assert sorted(room for part in parts for room in part.rooms) == sorted(rooms), "see tests/reviews/parts.txt"
+    assert {area for part in parts for area in part.areas} == set(reference_trials.AREAS)
+    assert sum(len(reference_reviews.reviews(part)) for part in parts) == len(os.listdir(reference_reviews.FOLDER)) - 1
+
+
+@pytest.mark.parametrize("reviews, passes", [
+    ([], False),
+    ([[Situation("ordinary", "A")]], False),
+    ([[Situation("ordinary", None)], [Situation("ordinary", "A")]], False),
+    ([[Situation("ordinary", "A")], [Situation("ordinary", "B"), Situation("slip", "A")]], True)])
+def test_the_gate_needs_a_last_review_without_a_fault_of_rank_a_in_ordinary_use(reviews, passes):
+    assert reference_reviews.part_passes(reviews) == passes
 
 
 CLEAN = [Situation("ordinary", None)] * 60 + [Situation("slip", None)] * 20
