@@ -43,7 +43,8 @@ Got = dict[tuple[str, str], list[Figures | None]]  # by size and build
 def about_limit(cgroup: pathlib.Path) -> str:
     path, = (cgroup / name for name in LIMIT_FILES if (cgroup / name).exists())
     return (f"The server is in a cgroup that limits its requests to the disk, as a cloud does for a small volume: `{path.name}` is `{path.read_text().strip()}`.\n"
-            "The kernel grants those requests in bursts. Otherwise the method is that of [the run without a limit](#put-sizes).\n")
+            "The kernel grants those requests in bursts. Otherwise the method is that of [the run without a limit](#put-sizes).\n"
+            "Where the cores and the disk are idle here, the writes wait for that limit, as the column of their requests shows.\n")
 
 
 def put(program: str, size: str, seconds: float, cgroup: pathlib.Path | None) -> Figures:
