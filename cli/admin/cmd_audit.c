@@ -16,6 +16,7 @@
 #include "cli/frame/result.h"
 #include "cli/frame/warnings.h"
 #include "meta/tables/audit/audit_check.h"
+#include "meta/tables/users/user_row.h"
 #include "store/documents/version_id.h"
 
 #define PATH "/-/audit"
@@ -160,7 +161,7 @@ static char *other_name(const struct options *o)
 {
     struct answer a = {0};
     bool answered =
-        strchr(o->user, '/') == NULL &&
+        user_row_is_account(o->user) &&
         cli_ask(&o->common, "GET", PATH,
                 STRINGS("state", "", "account", o->user), &a, NULL) == 0;
     char *name;

@@ -27,6 +27,7 @@
 #include "meta/tables/audit/audit_check.h"
 #include "meta/tables/audit/meta_audit.h"
 #include "meta/tables/users/meta_user.h"
+#include "meta/tables/users/user_row.h"
 #include "store/identity/access.h"
 #include "store/logs/audit.h"
 #include "store/store.h"
@@ -67,7 +68,7 @@ static int show_state(struct request *r, struct err *err)
 static int show_account(struct request *r, const char *name, struct err *err)
 {
     struct meta_user row = {.policy = NULL};
-    int rc = strchr(name, '/') == NULL
+    int rc = user_row_is_account(name)
                  ? meta_user_get(r->store->meta, name, &row, err)
                  : ERR_NOT_FOUND;
 
