@@ -729,7 +729,7 @@ static void report(struct declaration *d, bool json, bool to_log)
         if (to_log) {
             log_line(LOG_WARN, "--apply", "warning", line, NULL);
         } else {
-            fprintf(stderr, "warning: %s\n", line);
+            warnings_print("%s", line);
         }
     }
 }

@@ -16,6 +16,7 @@
 #include "cli/frame/moment.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 #include "client/catalogue_backup.h"
 #include "meta/backup/meta_backup.h"
 #include "meta/db/meta_db.h"
@@ -177,10 +178,10 @@ static void confirm_backup(const struct options *o, const char *mark)
     if (cli_open_admin(&o->common, &c, &why) != 0 ||
         catalogue_backup_confirm(c, mark, &why) != 0) {
         progress_wipe();
-        fprintf(stderr,
-                "warning: the backup is intact, but the store may not know of "
-                "it: %s\n",
-                why.text);
+        warnings_print(
+            "the backup is intact, but the store may not know of "
+            "it: %s",
+            why.text);
     }
     s3_client_free(c);
 }
@@ -210,9 +211,9 @@ static int ask_backup(const struct options *o, struct meta_backup_info *info,
         } else if (rc != 0) {
             unlink(part);
         } else if (info->format > DB_FORMAT) {
-            fprintf(stderr,
-                    "warning: the backup is intact, but only a newer Godwit "
-                    "can restore it\n");
+            warnings_print(
+                "the backup is intact, but only a newer Godwit "
+                "can restore it");
         }
     }
     if (rc == 0 && mark != NULL) {
@@ -235,10 +236,9 @@ static void note_key_option(const struct options *o, bool was_running)
             "server encrypts the backup with its own root key\n",
             stderr);
     } else if (o->master_key != NULL && strcmp(o->master_key, "none") == 0) {
-        fputs(
-            "warning: the backup is not encrypted, so anyone who has the file "
-            "can read its names and small objects\n",
-            stderr);
+        warnings_print(
+            "the backup is not encrypted, so anyone who has the file "
+            "can read its names and small objects");
     }
 }
 
@@ -662,11 +662,11 @@ static void warn_of_silent_servers(const struct options *o)
         (o->live || !answer_is(a.root, "standing?", "drill"))) {
         ANSWER_EACH (s, a.root, "cluster.servers") {
             if (!answer_bool(s, "heard") && !answer_is(s, "state", "removed")) {
-                fprintf(stderr,
-                        "warning: server %llu (%s) is down, but a restore "
-                        "should be accepted while all servers are running\n",
-                        (unsigned long long)answer_u64(s, "id"),
-                        answer_text(s, "name"));
+                warnings_print(
+                    "server %llu (%s) is down, but a restore "
+                    "should be accepted while all servers are running",
+                    (unsigned long long)answer_u64(s, "id"),
+                    answer_text(s, "name"));
             }
         }
     }

@@ -8,6 +8,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 
 #define POLL_MS 500
 #define SAY_MS 5000  /* when there is no terminal */
@@ -89,12 +90,12 @@ static void warn_of_servers(const struct json_node *status)
         uint64_t id = answer_u64(r, "server");
 
         if (is_starting(r) || answer_is(r, "state", "stale")) {
-            fprintf(stderr,
-                    "warning: server %llu (%s) %s, so more data may move "
-                    "later; see godwit status\n",
-                    (unsigned long long)id, name_of(status, id),
-                    is_starting(r) ? "has not finished its start"
-                                   : "sends no health report");
+            warnings_print(
+                "server %llu (%s) %s, so more data may move "
+                "later; see godwit status",
+                (unsigned long long)id, name_of(status, id),
+                is_starting(r) ? "has not finished its start"
+                               : "sends no health report");
         }
     }
 }
@@ -246,10 +247,9 @@ static int follow(const struct options *o, struct err *err)
                        (unsigned long long)behind);
     }
     if (rc == 0 && p.silent > 0) {
-        fputs(
-            "warning: a drive that is being drained does not answer, and may "
-            "still hold shards; see godwit status\n",
-            stderr);
+        warnings_print(
+            "a drive that is being drained does not answer, and may "
+            "still hold shards; see godwit status");
     }
     if (rc == 0) {
         conclude(o, &p);

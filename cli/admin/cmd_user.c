@@ -13,6 +13,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/summary.h"
 #include "cli/frame/table.h"
+#include "cli/frame/warnings.h"
 #include "meta/tables/users/user_row.h"
 #include "policy/iam.h"
 #include "policy/iam_record.h"
@@ -161,10 +162,10 @@ static void warn_of_tenant(const char *text)
     if (iam_read(IAM_IDENTITY, NULL, text, strlen(text), &p, NULL) == 0 &&
         (iam_explain(p, &create).effect != IAM_ALLOW ||
          iam_explain(p, &status).effect == IAM_ALLOW)) {
-        fprintf(stderr,
-                "warning: a tenant's policy only restricts it: it grants "
-                "nothing in the admin API or in "
-                "other accounts' buckets. For that, use godwit user add\n");
+        warnings_print(
+            "a tenant's policy only restricts it: it grants "
+            "nothing in the admin API or in "
+            "other accounts' buckets. For that, use godwit user add");
     }
     iam_free(p);
 }

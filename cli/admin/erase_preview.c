@@ -122,10 +122,9 @@ static int judge_empty(const struct erase_selection *s,
                        s->field + strlen(METADATA_HEADER));
     }
     if (answer_u64(found, "keeping_devices?") > 0) {
-        fputs(
-            "warning: no stored object matches, so only recordings that "
-            "devices keep can be erased\n",
-            stderr);
+        warnings_print(
+            "no stored object matches, so only recordings that "
+            "devices keep can be erased");
         return 0;
     }
     if (!s->is_prefix && s->key[0] != '\0') {
@@ -135,7 +134,7 @@ static int judge_empty(const struct erase_selection *s,
             "a prefix, or to wipe what is left of deleted objects",
             s->target);
     }
-    fputs("warning: no stored object matches, so none is erased\n", stderr);
+    warnings_print("no stored object matches, so none is erased");
     return 0;
 }
 
@@ -155,7 +154,7 @@ int erase_preview(const struct erase_selection *s, struct err *err)
     }
     if (rc == 0 && is_empty(found.root) &&
         judge_empty(s, found.root, &mistake) != 0) {
-        fprintf(stderr, "warning: %s\n", mistake.text);
+        warnings_print("%s", mistake.text);
     }
     answer_free(&found);
     return rc;

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cli/frame/answer.h"
+#include "cli/frame/warnings.h"
 #include "client/s3_client.h"
 #include "policy/decision.h"
 #include "store/keys/master_keys.h"
@@ -139,11 +140,11 @@ int bucket_wishes_check(const struct bucket *b, const struct bucket_wishes *w,
     key = answer_find(a.root, "keys?", "name", name);
     if (answer_is_out_of_reach(rc)) {
         if (w->kms_key[0] != '\0') {
-            fprintf(stderr,
-                    "warning: %s, so it is not checked that %s exists\n",
-                    rc == ERR_NOT_FOUND ? "this address does not list the keys"
-                                        : "you may not list the keys",
-                    name);
+            warnings_print("%s, so it is not checked that %s exists",
+                           rc == ERR_NOT_FOUND
+                               ? "this address does not list the keys"
+                               : "you may not list the keys",
+                           name);
         }
         rc = 0;
     } else if (rc == 0 && key == NULL && strcmp(name, MASTER_S3) != 0) {

@@ -12,6 +12,7 @@
 #include "cli/frame/pager.h"
 #include "cli/frame/result.h"
 #include "cli/frame/summary.h"
+#include "cli/frame/warnings.h"
 #include "client/s3_client.h"
 
 #define ROUTE "/-/devices/fetches"
@@ -81,10 +82,9 @@ static int create(const struct edge_options *o, const char *device,
     }
     /* A name may contain a star, so this is no error. */
     if (o->prefix != NULL && strchr(o->prefix, '*') != NULL) {
-        fputs(
-            "warning: a request's --prefix is no pattern, so it finds only "
-            "names that contain the * itself\n",
-            stderr);
+        warnings_print(
+            "a request's --prefix is no pattern, so it finds only "
+            "names that contain the * itself");
     }
     w = json_write_start(&body);
     cli_write_texts(

@@ -14,6 +14,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/link.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/unseal.h"
 #include "client/credentials.h"
 #include "client/http_endpoint.h"
@@ -369,10 +370,10 @@ static bool has_mp4_fragments(const struct search *s, struct playlist p)
             continue;
         }
         if (read_beginning(s, c->key, &bytes, &err) != 0) {
-            fprintf(stderr,
-                    "warning: the .mp4 files are taken as complete, because "
-                    "the proxy did not tell whether they are fragments: %s\n",
-                    err.text);
+            warnings_print(
+                "the .mp4 files are taken as complete, because "
+                "the proxy did not tell whether they are fragments: %s",
+                err.text);
         }
         break;
     }
@@ -403,7 +404,7 @@ static int print_found(struct search *s, struct err *err)
     } else if ((rc = playlist_write(&p, &text, err)) == 0) {
         result_line((const char *)text.data);
         if (playlist_warning(&p) != NULL) {
-            fprintf(stderr, "warning: %s\n", playlist_warning(&p));
+            warnings_print("%s", playlist_warning(&p));
         }
     }
     buf_wipe(&text);
@@ -426,12 +427,11 @@ static int search_device(struct search *s, const struct json_node *device,
             "the device seals its names, so --names FILE is required");
     }
     if (s->wants_playlist && answer_is(device, "settings.format?", "cluster")) {
-        fputs(
-            "warning: the device has --seal cluster, so no proxy serves its "
+        warnings_print(
+            "the device has --seal cluster, so no proxy serves its "
             "clips. The links play only if --proxy "
             "is the store's own address, and the file of --playlist has a key "
-            "of the store\n",
-            stderr);
+            "of the store");
     }
     rc = plain_name(s, s->prefix, &s->plain_prefix, err);
     if (rc != 0) {
@@ -442,13 +442,13 @@ static int search_device(struct search *s, const struct json_node *device,
     forget(&s->found);
     forget(&s->inits);
     if (rc == 0 && s->present < s->delivered) {
-        fprintf(stderr,
-                "warning: %s: found %llu of %llu delivered objects. If the "
-                "others were deleted, or lie where the device delivered before "
-                "a move, a new fetch with --again brings back "
-                "those that the device still holds\n",
-                s->device, (unsigned long long)s->present,
-                (unsigned long long)s->delivered);
+        warnings_print(
+            "%s: found %llu of %llu delivered objects. If the "
+            "others were deleted, or lie where the device delivered before "
+            "a move, a new fetch with --again brings back "
+            "those that the device still holds",
+            s->device, (unsigned long long)s->present,
+            (unsigned long long)s->delivered);
     }
     free(s->plain_prefix);
     return rc;

@@ -8,6 +8,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/progress.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/objects.h"
 #include "client/s3_client.h"
 #include "gateway/s3/listing/find_expr.h"
@@ -69,7 +70,7 @@ static int find(const struct options *o, const struct cli_target *target,
     int rc = cli_open(&o->common, &c, err);
 
     if (slip != NULL) {
-        fprintf(stderr, "warning: %s\n", slip);
+        warnings_print("%s", slip);
     }
     while (rc == 0 && left > 0 && (next == NULL || next[0] != '\0')) {
         if (next != NULL) {

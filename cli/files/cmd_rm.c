@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/frame/outcome.h"
 #include "cli/frame/slips.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/buckets.h"
 #include "cli/transfer/filter.h"
 #include "cli/transfer/objects.h"
@@ -127,10 +128,9 @@ static int remove_all(const struct options *o, const struct objects *b,
     rc = remove_namesake(o, b, key, &hidden, err);
     rc = rc != 0 ? rc : objects_remove_below(b, folder, &o->filter, err);
     if (rc == 0 && hidden) {
-        fputs(
-            "warning: you may look only into the folder, so an object with "
-            "the folder's own name would stay\n",
-            stderr);
+        warnings_print(
+            "you may look only into the folder, so an object with "
+            "the folder's own name would stay");
     }
     free(folder);
     return rc;

@@ -10,6 +10,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/link.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/unseal.h"
 #include "client/credentials.h"
 #include "client/http_endpoint.h"
@@ -70,10 +71,9 @@ static void warn_if_sealed(struct s3_client *c, const struct cli_target *t,
 
     if (s3_client_get_object(c, &g, &ignored) == 0 &&
         unseal_is_sealed(first.data, first.len)) {
-        fputs(
-            "warning: the object is sealed, so the link gives ciphertext; for "
-            "plaintext, use the endpoint of godwit proxy\n",
-            stderr);
+        warnings_print(
+            "the object is sealed, so the link gives ciphertext; for "
+            "plaintext, use the endpoint of godwit proxy");
     }
     buf_free(&first);
 }
@@ -111,7 +111,7 @@ static int share(const struct options *o, const struct cli_target *t,
     if (rc == 0) {
         print_link(o, t, &e, &keys);
         if (keys.session_token != NULL) {
-            fputs("warning: the link ends with your session\n", stderr);
+            warnings_print("the link ends with your session");
         }
         http_endpoint_free(&e);
     }
@@ -136,8 +136,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (!o->upload) {
         rc = check_readable(o, &t, err);
     } else if (text_ends(t.key, "/")) {
-        fputs("warning: the key names a folder, but a link takes one object\n",
-              stderr);
+        warnings_print("the key names a folder, but a link takes one object");
     }
     if (rc == 0) {
         rc = share(o, &t, err);

@@ -19,6 +19,7 @@
 #include "cli/frame/pager.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/stores.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/unseal.h"
 #include "client/s3_about.h"
 
@@ -300,9 +301,9 @@ int export_subject(const struct copy *c, const char *prefix, const char *folder,
     int rc = make_folder(folder, err);
 
     if (rc == 0 && strcmp(folder, "-") == 0) {
-        fprintf(stderr,
-                "warning: an export cannot go to standard output; it "
-                "goes into the folder ./-\n");
+        warnings_print(
+            "an export cannot go to standard output; it "
+            "goes into the folder ./-");
     }
     if (rc == 0 && (rc = whole_file_open(partial, &x.index, err)) == 0) {
         rc = export_pages(&x, prefix, err);

@@ -589,16 +589,20 @@ static bool is_wrong_region(const struct err *err)
            strstr(err->text, "is wrong; expecting") != NULL;
 }
 
-int cli_fail(const struct cli_command *c, int rc, const struct err *err)
+void cli_mask_controls(char *message)
 {
-    struct err shown = *err;
-
-    /* The message may name keys, which must not move the cursor. */
-    for (char *p = shown.text; *p != '\0'; p++) {
+    for (char *p = message; *p != '\0'; p++) {
         if (text_control_len(p) > 0 && isatty(STDERR_FILENO) == 1) {
             memset(p, '?', text_control_len(p));
         }
     }
+}
+
+int cli_fail(const struct cli_command *c, int rc, const struct err *err)
+{
+    struct err shown = *err;
+
+    cli_mask_controls(shown.text);
     fflush(stdout);
     fprintf(stderr, "godwit %s: %s%s\n", c->name, shown.text,
             is_wrong_region(err) ? "; give it with --region, or in AWS_REGION"

@@ -252,6 +252,9 @@ bool cli_is_remote(const char *s); /* begins with s3:// */
 /* Prints "godwit NAME: message" to stderr. Returns CLI_USAGE if @rc is
  * ERR_BAD_INPUT, and CLI_FAILED otherwise. */
 int cli_fail(const struct cli_command *c, int rc, const struct err *err);
+/* If standard error is a terminal, replaces each control character of @message
+ * by "?". A message may name keys, which must not move the cursor. */
+void cli_mask_controls(char *message);
 
 /* Prints a key or path. On a terminal, control characters become '?', so that a
  * name cannot move the cursor. */

@@ -19,7 +19,7 @@ static void warn_of_finding(void *whose, enum policy_lint kind,
                             const char *text)
 {
     if (kind != LINT_NEW_DENY) {
-        fprintf(stderr, "warning: %s: %s\n", (char *)whose, text);
+        warnings_print("%s: %s", (char *)whose, text);
     }
 }
 

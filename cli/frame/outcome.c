@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 
 /* Keeps other threads' lines out, and wipes the line of progress.h. */
 static void begin_line(void)
@@ -141,7 +142,6 @@ void outcome_warn(const struct outcome *o, const char *format, ...)
     vsnprintf(says.text, sizeof says.text, format, args);
     va_end(args);
     begin_line();
-    progress_hide();
-    cli_fail(o->command, err_wrap(&says, ERR_IO, "warning"), &says);
+    warnings_print_as(o->command->name, "%s", says.text);
     funlockfile(stdout);
 }

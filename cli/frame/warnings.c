@@ -1,6 +1,7 @@
 #include "cli/frame/warnings.h"
 
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include "base/buf.h"
 #include "base/json/json_tree.h"
 #include "base/mem.h"
+#include "cli/frame/cli.h"
 #include "cli/frame/progress.h"
 
 #define SHOWN_BYTES_MAX                                  \
@@ -17,6 +19,43 @@
 static pthread_mutex_t showing = PTHREAD_MUTEX_INITIALIZER;
 static struct buf shown; /* each text ends with a NUL */
 static struct buf *collected;
+
+/* @command is NULL if the line does not name it. */
+static void print(const char *command, const char *format, va_list args)
+{
+    struct buf line = {0};
+
+    if (command != NULL) {
+        buf_printf(&line, "godwit %s: ", command);
+    }
+    buf_str(&line, "warning: ");
+    buf_vprintf(&line, format, args);
+    cli_mask_controls((char *)line.data);
+    flockfile(stdout);
+    fflush(stdout);
+    progress_hide();
+    fprintf(stderr, "%s\n", (const char *)line.data);
+    funlockfile(stdout);
+    buf_free(&line);
+}
+
+void warnings_print(const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    print(NULL, format, args);
+    va_end(args);
+}
+
+void warnings_print_as(const char *command, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    print(command, format, args);
+    va_end(args);
+}
 
 static bool was_shown(const char *text)
 {
@@ -43,7 +82,7 @@ static void show_once(const char *text)
         buf_append(&shown, text, strlen(text) + 1);
     }
     progress_wipe();
-    fprintf(stderr, "warning: %s\n", text);
+    warnings_print("%s", text);
 }
 
 void warnings_show(const char *text)

@@ -1,4 +1,4 @@
-/* warnings.h: shows the warnings that the server has worded.
+/* warnings.h: prints a command's warnings, its own and the server's.
  *
  * Threads: any may show a warning; one collects them.
  */
@@ -8,7 +8,15 @@
 struct buf;
 struct json_node;
 
-/* Prints @text on standard error, unless it is empty or was printed before. A
+/* Prints a line that begins with "warning: " on standard error. Its text may
+ * come from anybody, because a terminal gets no control character of it. */
+void warnings_print(const char *format, ...)
+    __attribute__((format(printf, 1, 2)));
+/* The same, but the line begins with "godwit COMMAND: ". */
+void warnings_print_as(const char *command, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Prints the server's @text, unless it is empty or was printed before. A
  * dry run, its slices and the change itself all repeat their warnings. */
 void warnings_show(const char *text);
 /* The same for each of @lines. */

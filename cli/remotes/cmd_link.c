@@ -13,6 +13,7 @@
 #include "cli/frame/result.h"
 #include "cli/frame/summary.h"
 #include "cli/frame/table.h"
+#include "cli/frame/warnings.h"
 #include "client/s3_client.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
@@ -21,7 +22,6 @@
 
 #define LOOK_MIN_MS 50 /* between looks at a running check; it doubles */
 #define LOOK_MAX_MS 1000
-#define WARNING "godwit link: warning: "
 
 struct options {
     struct cli_options common;
@@ -264,12 +264,12 @@ static int replace_rules(const struct options *o, struct s3_client *client,
         widens = was.rules[i].prefix[0] != '\0' || was.rules[i].tags.count > 0;
     }
     if (ends) {
-        fprintf(stderr, WARNING "this ends the link to %s/%s\n", was.remote,
-                was.bucket);
+        warnings_print_as("link", "this ends the link to %s/%s", was.remote,
+                          was.bucket);
     }
     if (widens) {
-        fputs(WARNING "this drops the link's filter, and sends all objects\n",
-              stderr);
+        warnings_print_as(
+            "link", "this drops the link's filter, and sends all objects");
     }
     if ((ends || widens) && cli_is_typed() &&
         !cli_confirm("Replace the link?")) {
@@ -301,7 +301,7 @@ static int put_rules(struct s3_client *client, const char *bucket,
     }
     denied = http_response_header(&response, LINK_RIGHTS_DENIED_HEADER);
     if (denied != NULL) {
-        fprintf(stderr, WARNING "%s\n", denied);
+        warnings_print_as("link", "%s", denied);
     }
     http_response_free(&response);
     return 0;

@@ -8,6 +8,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/misspelt.h"
 #include "cli/frame/table.h"
+#include "cli/frame/warnings.h"
 #include "cli/remotes/remote_ca.h"
 #include "cli/remotes/remote_secret.h"
 
@@ -166,8 +167,7 @@ static int add(const struct options *o, const char *name, struct err *err)
     }
     if (rc == 0) {
         ANSWER_EACH (denial, a.root, "denied_rights?") {
-            fprintf(stderr, "godwit remote: warning: %s\n",
-                    answer_text(denial, ""));
+            warnings_print_as("remote", "%s", answer_text(denial, ""));
         }
         misspelt_users(&o->common, o->users);
     }

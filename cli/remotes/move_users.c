@@ -14,6 +14,7 @@
 #include "cli/frame/misspelt.h"
 #include "cli/frame/result.h"
 #include "cli/frame/summary.h"
+#include "cli/frame/warnings.h"
 #include "cli/remotes/minio_export.h"
 #include "cli/remotes/move_policies.h"
 #include "cli/remotes/move_report.h"
@@ -338,11 +339,10 @@ static void find_source(struct mover *m)
     if (best != 0) {
         use_unnamed(m, best);
     } else if (number > 1) {
-        fputs(
-            "warning: this export seems to be from another MinIO, so the users "
+        warnings_print(
+            "this export seems to be from another MinIO, so the users "
             "that were imported before stay. If it is from the first one, add "
-            "--force\n",
-            stderr);
+            "--force");
     }
 }
 
@@ -353,10 +353,9 @@ static int read_users(struct mover *m, struct err *err)
     if (rc != ERR_DENIED) {
         return rc;
     }
-    fputs(
-        "warning: without the right godwit:AdminUsers, what MinIO has removed "
-        "is not found\n",
-        stderr);
+    warnings_print(
+        "without the right godwit:AdminUsers, what MinIO has removed "
+        "is not found");
     return 0;
 }
 
@@ -646,11 +645,11 @@ static bool shows_outcome(const struct mover *m, const struct outcome *o)
 static void warn_of_return(const struct mover *m, const struct item *item)
 {
     /* The server has accepted this name before, so it is safe to print. */
-    fprintf(stderr, "warning: the %s %s was removed here, and %s\n",
-            kinds[item->file], item->name,
-            m->o->check ? "an import without --skip-removed brings it back"
-                        : "is back now; if that is wrong, remove it again, and "
-                          "add --skip-removed to later imports");
+    warnings_print(
+        "the %s %s was removed here, and %s", kinds[item->file], item->name,
+        m->o->check ? "an import without --skip-removed brings it back"
+                    : "is back now; if that is wrong, remove it again, and "
+                      "add --skip-removed to later imports");
 }
 
 /* Returns true if the item is good (struct mover). */

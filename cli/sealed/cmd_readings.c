@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/moment.h"
+#include "cli/frame/warnings.h"
 #include "cli/sealed/readings_rows.h"
 #include "cli/sealed/readings_run.h"
 #include "client/s3_client.h"
@@ -285,10 +286,9 @@ static int keep_folder(const struct options *o, struct readings_job *job,
     }
     if (text_ends(o->output, ".csv") || text_ends(o->output, ".jsonl") ||
         text_ends(o->output, ".parquet")) {
-        fputs(
-            "warning: --output is a folder with a Parquet file for each hour; "
-            "omit it to print CSV or JSON Lines\n",
-            stderr);
+        warnings_print(
+            "--output is a folder with a Parquet file for each hour; "
+            "omit it to print CSV or JSON Lines");
     }
     job->folder = &folder;
     folder_fd = folder.fd;

@@ -19,6 +19,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 #include "cli/sealed/armor.h"
 #include "cli/transfer/squeeze.h"
 #include "cli/transfer/unseal.h"
@@ -136,10 +137,9 @@ static int open_output(const char *path, struct whole_file *out,
         return rc;
     }
     if (lstat(path, &st) == 0 && S_ISLNK(st.st_mode)) {
-        fputs(
-            "warning: the output is a link; a file replaces it, and its target "
-            "stays as it is\n",
-            stderr);
+        warnings_print(
+            "the output is a link; a file replaces it, and its target "
+            "stays as it is");
     }
     snprintf(unfinished, sizeof unfinished, "%s", out->part);
     for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
@@ -328,7 +328,7 @@ static int act_seal(void *options, int rest, char **argv, struct err *err)
     /* Scripts seal again after each edit, and the old file cannot be compared
      * without an identity. */
     if (rc == 0 && replaces) {
-        fputs("warning: the output file existed, and was replaced\n", stderr);
+        warnings_print("the output file existed, and was replaced");
     }
     if (rc == 0) {
         result_texts(o->common.json, STRINGS("input", path, "file", to));
@@ -440,10 +440,9 @@ static int check_replaced(const struct open_options *o, bool unasked,
                        "%s: not replaced, because it has other content",
                        out->path);
     }
-    fputs(
-        "warning: the output file has other content, and is replaced; "
-        "--no-clobber would keep it\n",
-        stderr);
+    warnings_print(
+        "the output file has other content, and is replaced; "
+        "--no-clobber would keep it");
     return 0;
 }
 

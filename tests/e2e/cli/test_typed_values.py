@@ -52,6 +52,19 @@ def test_no_control_character_of_a_name_reaches_the_terminal(server, s3, bucket)
         assert shown.readline().decode().rstrip().endswith(" a?b?c?d?é")
 
 
+def test_no_control_character_of_a_warning_reaches_the_terminal(server, tmp_path):
+    policy = tmp_path / "policy.json"
+    policy.write_text(json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Action": "s3:Get\u202eObject", "Resource": "*"}]}))
+    screen, terminal = pty.openpty()
+    subprocess.run([GODWIT, "user", "add", "warned", "--policy", policy, "--data", server.data],
+                   stdout=subprocess.DEVNULL, stderr=terminal, check=True, env=environment())
+    os.close(terminal)
+    with open(screen, "rb") as shown:
+        line = shown.readline().decode()
+    assert line.startswith("warning: ") and "s3:Get???Object" in line
+
+
 def test_a_misspelt_command_gets_a_suggestion():
     done = run_godwit("stauts")
     assert done.returncode == 2 and "did you mean status?" in done.stderr
