@@ -22,40 +22,7 @@ _Static_assert(SPOOL_PAYLOAD_MAX + SPOOL_KEY_MAX + SPOOL_META_MAX +
                    SPOOL_ROUND / 2,
                "a round holds a head and any record");
 
-/* ---- holding and letting go ---- */
-
-void spool_hold(struct spool *s, uint32_t slot, uint64_t weight)
-{
-    s->slots[slot].live++;
-    s->slots[slot].weight += weight;
-    s->hopeless = 0;
-}
-
-void spool_release(struct spool_slot *slot, uint64_t weight)
-{
-    CHECK(slot->live > 0);
-    slot->live--;
-    /* The length of a part is read from the disk, which may have damaged it. */
-    slot->weight -=
-        slot->live > 0 && weight < slot->weight ? weight : slot->weight;
-}
-
-void spool_release_object(struct spool *s, const struct index_entry *e,
-                          struct spool_slot *slots)
-{
-    struct spool_part *parts = NULL;
-    size_t count = 0;
-
-    /* A chain that cannot be read keeps its segments until the next start. */
-    if (e->parts && spool_parts(s, e->slot, e->at, &parts, &count, NULL) == 0) {
-        for (size_t i = 0; i < count; i++) {
-            spool_release(&slots[parts[i].slot],
-                          spool_part_weight(&parts[i], e->stored_size));
-        }
-        free(parts);
-    }
-    spool_release(&slots[e->slot], spool_weight(e));
-}
+/* ---- letting go ---- */
 
 void spool_count(struct spool *s, enum spool_fate fate, uint64_t bytes)
 {
@@ -74,10 +41,12 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
 {
     const struct index_entry *e = spool_index_get(s->index, id);
     struct spool_reference *reference = spool_reference_find(s, id);
+    bool had_parts;
 
     if (e == NULL) {
         return;
     }
+    had_parts = e->parts;
     if (reference == NULL) {
         spool_release_object(s, e, s->slots);
     } else if (!s->references->drop(s->references->arg, reference, fate)) {
@@ -97,6 +66,9 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
     s->gave_up = s->gave_up || fate == SPOOL_SHED;
     spool_index_remove(s->index, id);
     s->hopeless = 0;
+    if (had_parts) {
+        spool_recount(s);
+    }
 }
 
 size_t spool_record_count(const struct spool *s)
@@ -340,7 +312,7 @@ static void settle(struct spool *s, int code, const char *why)
     for (size_t i = 0; i < s->pending_count; i++) {
         struct index_entry *e = &s->pending[i];
         if (code != 0) {
-            /* Parts of a lost object: its upload's owner aborts. */
+            s->overcounted |= e->parts;
             spool_release(&s->slots[e->slot], spool_weight(e));
             spool_lane_count(s, e, -1);
             continue;
@@ -354,6 +326,9 @@ static void settle(struct spool *s, int code, const char *why)
     }
     s->pending_count = 0;
     s->hopeless = 0;
+    if (code != 0) {
+        spool_recount(s);
+    }
     if (s->options.committed != NULL) {
         s->options.committed(s->options.arg, code, why);
     }
@@ -756,6 +731,7 @@ void spool_part_end(struct spool *s, struct spool_upload *u)
     u->stored_size += r.stored_size;
     at = put_record(s, &r, NULL, NULL);
     u->parts[u->count] = (struct spool_part){s->active, at, r.payload_len};
+    s->slots[s->active].open_parts++;
     spool_hold(s, s->active,
                spool_part_weight(&u->parts[u->count++], OPEN_SIZE));
 }
@@ -790,8 +766,11 @@ int spool_finish(struct spool *s, struct spool_upload *u,
 void spool_abort(struct spool *s, struct spool_upload *u)
 {
     for (uint32_t i = 0; i < u->count; i++) {
-        spool_release(&s->slots[u->parts[i].slot],
-                      spool_part_weight(&u->parts[i], OPEN_SIZE));
+        struct spool_slot *slot = &s->slots[u->parts[i].slot];
+
+        CHECK(slot->open_parts > 0);
+        slot->open_parts--;
+        spool_release(slot, spool_part_weight(&u->parts[i], OPEN_SIZE));
     }
     s->hopeless = u->count > 0 ? 0 : s->hopeless;
     CHECK(s->promised >= u->promised);

@@ -189,6 +189,7 @@ bool spool_doubt_tick(struct spool *s, uint64_t now_ms)
         return false;
     }
     s->cursor_failures[0] = s->cursor_failures[1] = 0;
+    spool_recount(s);
     while (s->misread_count > 0 &&
            (e = spool_index_walk(s->index, &step)) != NULL) {
         e->resting = e->resting && (e->misreads == 0 || e->stranded);

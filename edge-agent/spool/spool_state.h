@@ -16,9 +16,10 @@ struct spool_slot {
     uint32_t salt;
     uint32_t live;   /* records held, parts and those of open uploads, too */
     uint64_t weight; /* of those: about the bytes that moving them takes */
-    bool confirmed;  /* at the start: a later round follows its moved objects */
-    bool flawed;     /* a part could not be read: see spool_doubt.h */
-    bool pinned;     /* it is held for the objects that it may hide */
+    uint32_t open_parts; /* those of the records that open uploads hold */
+    bool confirmed; /* at the start: a later round follows its moved objects */
+    bool flawed;    /* a part could not be read: see spool_doubt.h */
+    bool pinned;    /* it is held for the objects that it may hide */
     uint8_t
         failures; /* of reads and writes; the slot with the fewest is used */
     struct spool_tail tails[SPOOL_TAILS]; /* in its last blocks */
@@ -84,6 +85,7 @@ struct spool {
     struct spool_index *index;
     struct spool_slot *slots;
     uint32_t slot_count, slot_max;
+    bool overcounted;     /* slots count the parts of an object that has left */
     uint32_t segment;     /* bytes of each */
     uint64_t sequence;    /* of the last segment begun */
     uint32_t peak_slots;  /* the most in use since the last spool_trim */
@@ -147,14 +149,8 @@ struct spool {
 /* spool.c */
 /* Returns the number of held objects, without references. */
 size_t spool_record_count(const struct spool *s);
-void spool_hold(struct spool *s, uint32_t slot, uint64_t weight);
-void spool_release(struct spool_slot *slot, uint64_t weight);
 /* Counts a failure, so that other slots are preferred. */
 void spool_distrust(struct spool *s, uint32_t slot);
-/* Takes the records of an object, parts included, off @slots: those of the
- * spool, or a copy of them. */
-void spool_release_object(struct spool *s, const struct index_entry *e,
-                          struct spool_slot *slots);
 /* Writes the round if @need more bytes do not fit into it. */
 int spool_round_room(struct spool *s, size_t need, struct err *err);
 /* Completes the record whose body is at the round's end; returns its place. */
@@ -170,6 +166,17 @@ void spool_leave_segment(struct spool *s);
  */
 int spool_zero(struct spool *s, int file, uint64_t from, uint64_t to,
                struct err *err);
+
+/* spool_hold.c */
+void spool_hold(struct spool *s, uint32_t slot, uint64_t weight);
+void spool_release(struct spool_slot *slot, uint64_t weight);
+/* Takes the records of an object, parts included, off @slots: those of the
+ * spool, or a copy of them. */
+void spool_release_object(struct spool *s, const struct index_entry *e,
+                          struct spool_slot *slots);
+/* Corrects overcounted slots, unless the parts of a held object cannot be found
+ * now. No move may be under way, except for one that has failed. */
+void spool_recount(struct spool *s);
 
 /* spool_doubt.c */
 /* For a start: notes which ids the index has. Later, it judges the flaws. */

@@ -283,6 +283,32 @@ static void writes_go_round_a_bad_block(void **state)
     }
 }
 
+static void parts_that_cannot_be_found_keep_no_segment(void **state)
+{
+    (void)state;
+    for (enum kind kind = UNREADABLE; kind <= UNWRITABLE; kind += 2) {
+        struct spool_upload open = {0};
+        uint8_t *payload;
+
+        begin();
+        assert_int_equal(
+            spool_part_begin(w->spool, &open, 0, 0, &payload, NULL), 0);
+        spool_part_end(w->spool, &open);
+        assert_int_equal(spool_end_segment(w->spool, NULL), 0);
+        assert_int_equal(put(w, 31, NULL), 0);
+        fault = (struct fault){kind, 3, 0};
+        assert_int_equal(spool_end_segment(w->spool, NULL),
+                         kind == UNWRITABLE ? ERR_IO : 0);
+        spool_drop(w->spool, w->ids[31], SPOOL_DAMAGED);
+        assert_int_equal(status().segments_free, 1);
+        deliver(w, 100, true);
+        assert_int_equal(status().segments_free, 3);
+        spool_abort(w->spool, &open);
+        assert_int_equal(status().segments_free, 4);
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +320,7 @@ int main(void)
         cmocka_unit_test(nothing_is_given_up_while_the_whole_disk_fails),
         cmocka_unit_test(a_bad_block_costs_its_neighbours_nothing),
         cmocka_unit_test(writes_go_round_a_bad_block),
+        cmocka_unit_test(parts_that_cannot_be_found_keep_no_segment),
     };
 
     log_set_level(LOG_ERROR);
