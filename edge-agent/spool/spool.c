@@ -56,6 +56,10 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
     if (fate == SPOOL_DELIVERED) {
         spool_note_delivery(s, e);
     }
+    if (fate != SPOOL_REPLACED) { /* the lanes in the cursor tell of those */
+        s->newest_left[e->class_id] =
+            larger_u64(s->newest_left[e->class_id], id);
+    }
     spool_count(s, fate, e->stored_size);
     s->refused[e->class_id].count -= e->refusal != 0;
     s->misread_count -= e->misreads != 0;

@@ -204,6 +204,17 @@ static uint64_t put_runs(struct spool *s, struct buf *out)
     return s->cursor.next_id - 1;
 }
 
+/* Returns true if the cursor alone might let a start hold an object again. */
+static bool needs_list(const struct spool *s)
+{
+    for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
+        if (s->newest_left[c] > s->cursor.class_done[c]) {
+            return true;
+        }
+    }
+    return spool_refused_count(s) > 0 || s->doubt.seen != NULL;
+}
+
 void spool_list_save(struct spool *s)
 {
     static const uint8_t head[LIST_HEAD] = {'G', 'W', 'S', 'H'};
@@ -211,7 +222,7 @@ void spool_list_save(struct spool *s)
     uint64_t size, through;
     size_t len;
 
-    if ((spool_refused_count(s) == 0 && s->doubt.seen == NULL) ||
+    if (!needs_list(s) ||
         s->disk.size(s->disk.data, s->cursor_file, &size, NULL) != 0 ||
         (size < SPOOL_LISTS_END &&
          spool_zero(s, s->cursor_file, size, SPOOL_LISTS_END, NULL) != 0)) {

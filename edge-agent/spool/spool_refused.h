@@ -5,9 +5,10 @@
  * like any other object.
  *
  * The cursor cannot pass an object that stays, so a start would hold again all
- * that was delivered after it. To prevent that, the list of held ids is saved
- * after the cursor while any object is refused or hidden (spool_doubt.h). A
- * lost list only causes repeated deliveries.
+ * that was delivered after it. At another S3 store, such an object could
+ * replace a newer version. To prevent that, the list of held ids is saved after
+ * the cursor while any object is refused or hidden (spool_doubt.h), or has been
+ * passed by a newer one of its class. A lost list causes repeated deliveries.
  *
  * The list stands at 8192 + 32768 * (generation % 2) in the cursor's file:
  *

@@ -135,6 +135,8 @@ struct spool {
     uint8_t cursor_failures[2]; /* of each slot's writes, in a row */
 
     uint64_t next_id;
+    /* The highest id of each class that has left since the start. */
+    uint64_t newest_left[SPOOL_INDEX_CLASSES];
     struct spool_cursor cursor;
     bool cursor_moved;
     bool gave_up;    /* something, since the cursor was written */

@@ -225,6 +225,21 @@ def test_what_fails_or_is_refused_is_kept(tmp_path, odd):
     agent.stop()
 
 
+def test_a_restart_brings_no_older_version_back(tmp_path, odd):
+    agent = S3Agent(tmp_path, odd, "box", ("A", "S"), "--hours", util.distant_hours())
+    try:
+        agent.give("waits", b"")
+        agent.give("state", b"old")
+        agent.give("state", b"urgent", x_godwit_class="9")
+        util.eventually(lambda: agent.status()["delivered_objects"] == 2)
+        agent.stop()
+        agent.start()
+        agent.flush()
+        assert [path for path, *_ in Odd.seen] == ["/box/state", "/box/state", "/box/waits"]
+    finally:
+        agent.kill()
+
+
 def test_what_is_not_there_is_deleted(tmp_path, odd):
     """Some stores say so by an error, and a delete goes before all else."""
     agent = S3Agent(tmp_path, odd, "box", ("A", "S"))
