@@ -107,10 +107,10 @@ struct spool_options {
     void *arg;
 };
 
-/* Read what is there: ERR_IO, ERR_VERSION; what a power cut or a flipped bit
- * left is no error, nor is a read-only disk. Objects that should be there and
- * are not are logged and counted as damaged. Keeps a copy of @disk, which stays
- * its owner's. */
+/* Read what is there: ERR_IO, ERR_VERSION, ERR_DENIED; what a power cut or a
+ * flipped bit left is no error, nor is a read-only disk. Objects that should be
+ * there and are not are logged and counted as damaged. Keeps a copy of @disk,
+ * which stays its owner's. */
 int spool_open(const struct spool_disk *disk,
                const struct spool_options *options, struct spool **out,
                struct err *err);

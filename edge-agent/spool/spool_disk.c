@@ -42,6 +42,12 @@ static int disk_open(void *data, uint32_t number, bool create, int *file,
     int fd = openat(f->fd, name_of(number, name),
                     O_CLOEXEC | (create ? O_RDWR | O_CREAT : O_RDONLY), 0600);
 
+    if (fd < 0 && errno == EACCES && !create) {
+        return err_set(err, ERR_DENIED,
+                       "open %s: Permission denied; give all files in the data "
+                       "folder to the agent's user",
+                       name);
+    }
     if (fd < 0) {
         return err_errno(err, "spool: open %s", name);
     }

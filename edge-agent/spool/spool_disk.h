@@ -5,7 +5,8 @@
  * safe only after sync of that file, and a new file's name only after sync_dir.
  *
  * spool_disk_open gives the real one. All functions fail with ERR_IO, ERR_FULL,
- * ERR_READ_ONLY or ERR_NOT_FOUND and a sentence.
+ * ERR_READ_ONLY or ERR_NOT_FOUND and a sentence. Opening a file for reading
+ * fails with ERR_DENIED if the process lacks the permission.
  *
  * Threads: the agent's loop.
  */

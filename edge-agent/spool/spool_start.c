@@ -202,7 +202,7 @@ static int read_head(struct spool *s, uint32_t slot, uint8_t *block,
 }
 
 /* @f->sequence stays 0 if the segment has no valid head. Fails only for one of
- * a newer agent. */
+ * a newer agent or of another user, because those are not damaged. */
 static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
                 struct scan *scan, struct err *err)
 {
@@ -210,7 +210,7 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
 
     *f = (struct found){0};
     code = read_head(s, slot, block, f, err);
-    if (code == ERR_VERSION) {
+    if (code == ERR_VERSION || (code == ERR_DENIED && !scan->again)) {
         return err_wrap(err, code, "segment %u", slot);
     }
     if (code == ERR_NOT_FOUND && f->cut && !scan->again &&

@@ -309,6 +309,33 @@ static void parts_that_cannot_be_found_keep_no_segment(void **state)
     }
 }
 
+static int open_forbidden(void *data, uint32_t number, bool create, int *file,
+                          struct err *err)
+{
+    return number == 1 ? err_set(err, ERR_DENIED, "not ours")
+                       : sim_open(data, number, create, file, err);
+}
+
+static void a_segment_of_another_user_is_no_damage(void **state)
+{
+    struct spool_disk disk;
+    struct spool *refused;
+    struct err err;
+
+    (void)state;
+    begin();
+    disk = sim_disk(w->sim);
+    disk.open = open_forbidden;
+    for (int i = 0; i < SPOOL_READINGS; i++) {
+        assert_int_equal(spool_open(&disk, &w->options, &refused, &err),
+                         ERR_DENIED);
+        assert_string_equal(err.text, "spool: segment 1: not ours");
+    }
+    start();
+    world_check(w, true);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -320,6 +347,7 @@ int main(void)
         cmocka_unit_test(nothing_is_given_up_while_the_whole_disk_fails),
         cmocka_unit_test(a_bad_block_costs_its_neighbours_nothing),
         cmocka_unit_test(writes_go_round_a_bad_block),
+        cmocka_unit_test(a_segment_of_another_user_is_no_damage),
         cmocka_unit_test(parts_that_cannot_be_found_keep_no_segment),
     };
 
