@@ -260,6 +260,20 @@ static uint8_t choose_features(const struct spool *s, uint32_t slots_max)
     return (uint8_t)features;
 }
 
+/* A start finds the last sequence by the heads, so a damaged head can make one
+ * come again. The old footer in @file must not pass for the new segment's. */
+static void skip_used_sequence(struct spool *s, int file)
+{
+    uint8_t trailer[SPOOL_TRAILER];
+    uint32_t count;
+
+    if (s->disk.read(s->disk.data, file, s->segment - SPOOL_TRAILER, trailer,
+                     sizeof trailer, NULL) == 0 &&
+        spool_trailer_peek(trailer, s->sequence + 1, &count)) {
+        s->sequence++;
+    }
+}
+
 /* Begins a segment that has room for a record of @need bytes. */
 static int open_segment(struct spool *s, size_t need, uint8_t class_id,
                         struct err *err)
@@ -275,6 +289,7 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
     if (code != 0) {
         return code;
     }
+    skip_used_sequence(s, file);
     if (s->options.new_segment != NULL) {
         code = s->options.new_segment(s->options.arg, s->sequence + 1, header,
                                       &header_len, err);

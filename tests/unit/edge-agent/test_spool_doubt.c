@@ -336,6 +336,29 @@ static void a_segment_of_another_user_is_no_damage(void **state)
     end();
 }
 
+static void an_old_footer_hides_no_new_object(void **state)
+{
+    static const uint8_t zeros[SPOOL_BLOCK];
+
+    (void)state;
+    fault.kind = SOUND;
+    w = mem_alloc(sizeof *w);
+    world_init(w, 1);
+    start();
+    assert_int_equal(store(5), 0);
+    assert_int_equal(spool_end_segment(w->spool, NULL), 0);
+    deliver(w, 100, true);
+    /* The power goes while the head of the only segment is replaced. */
+    assert_int_equal(put(w, 100, NULL), 0);
+    assert_int_equal(sim_write(w->sim, 0, 0, zeros, sizeof zeros, NULL), 0);
+    w->waiting_count = 0;
+    start();
+    assert_int_equal(store(3), 0);
+    start();
+    world_check(w, true);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -347,6 +370,7 @@ int main(void)
         cmocka_unit_test(nothing_is_given_up_while_the_whole_disk_fails),
         cmocka_unit_test(a_bad_block_costs_its_neighbours_nothing),
         cmocka_unit_test(writes_go_round_a_bad_block),
+        cmocka_unit_test(an_old_footer_hides_no_new_object),
         cmocka_unit_test(a_segment_of_another_user_is_no_damage),
         cmocka_unit_test(parts_that_cannot_be_found_keep_no_segment),
     };
