@@ -10,12 +10,15 @@
  *
  *      0  4  CRC32C of 4 to 15
  *      4  4  the hash of the key
- *      8  8  the id
+ *      8  4  the id divided by NOTES
+ *     12  4  the first bytes of the key's SHA-256; 0 if it could not be read
  */
+#include "base/buf.h"
 #include "base/decimal.h"
 #include "base/log.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
+#include "crypto/prim.h"
 #include "edge-agent/spool/spool_state.h"
 
 #define NOTE 16U
@@ -27,6 +30,28 @@
 static bool is_plain(const struct index_entry *e)
 {
     return e->lane == 0 && e->class_id != SPOOL_REFERENCE_CLASS;
+}
+
+/* Among thousands of keys, two may well have the same hash. This tells them
+ * apart. Returns 0 if the key cannot be read. */
+static uint32_t digest_of_key(struct spool *s, uint64_t id)
+{
+    uint8_t sum[PRIM_SHA256] = {0};
+    struct buf text = {0};
+    struct spool_object o;
+
+    if (spool_get_checked(s, id, &o, &text, NULL) == 0) {
+        prim_sha256(o.key, o.key_len, sum);
+    }
+    buf_free(&text);
+    return load_u32(sum);
+}
+
+static bool may_have_key(struct spool *s, uint64_t id, uint32_t noted)
+{
+    uint32_t own = digest_of_key(s, id);
+
+    return own == noted || own == 0 || noted == 0;
 }
 
 void spool_note_delivery(struct spool *s, const struct index_entry *e)
@@ -49,25 +74,26 @@ void spool_note_delivery(struct spool *s, const struct index_entry *e)
         return;
     }
     store_u32(note + 4, e->hash);
-    store_u64(note + 8, e->id);
+    store_u32(note + 8, (uint32_t)(e->id / NOTES));
+    store_u32(note + 12, digest_of_key(s, e->id));
     store_u32(note, crc32c(0, note + 4, NOTE - 4));
     (void)s->disk.write(s->disk.data, file, at, sector, sizeof sector, NULL);
 }
 
-static void apply_note(struct spool *s, const uint8_t *note)
+static void apply_note(struct spool *s, const uint8_t *note, uint64_t place)
 {
-    uint64_t id = load_u64(note + 8);
+    uint64_t id = (uint64_t)load_u32(note + 8) * NOTES + place;
     const struct index_entry *e;
 
     /* If its own object is held, the cursor is older than the note, and the
      * earlier objects of the key may have been delivered, too. */
-    if (id == 0 || load_u32(note) != crc32c(0, note + 4, NOTE - 4) ||
+    if (load_u32(note) != crc32c(0, note + 4, NOTE - 4) ||
         spool_index_get(s->index, id) != NULL) {
         return;
     }
     while ((e = spool_index_find(s->index, load_u32(note + 4), id)) != NULL) {
         id = e->id;
-        if (is_plain(e)) {
+        if (is_plain(e) && may_have_key(s, id, load_u32(note + 12))) {
             log_line(LOG_ERROR,
                      "dropped an object that could not be read until a newer "
                      "one of its key was delivered",
@@ -92,7 +118,7 @@ void spool_drop_overtaken(struct spool *s)
          at += sizeof block) {
         (void)spool_disk_salvage(&s->disk, file, at, block, sizeof block);
         for (size_t i = 0; i < sizeof block; i += NOTE) {
-            apply_note(s, block + i);
+            apply_note(s, block + i, (at + i - SPOOL_LISTS_END) / NOTE);
         }
     }
     s->disk.close(s->disk.data, file);

@@ -11,7 +11,7 @@ import pytest
 from rig import util
 from rig.edge import edge_gateway
 from rig.edge.edge_agent import FakeDevice
-from rig.edge.edge_device import AGE
+from rig.edge.edge_device import AGE, crc32c
 from rig.edge.edge_mqtt import Broker
 from rig.edge.edge_parcels import Post, signed
 from rig.edge.edge_updates import Owner
@@ -306,6 +306,21 @@ def test_a_hidden_object_does_not_replace_a_newer_one(device, restarts):
     device.proper(sent)
     device.restart()
     assert device.status()["damaged_objects"] == 1
+
+
+def test_a_hidden_object_is_not_overtaken_by_another_key_with_its_hash(device):
+    sent = {"inbox/bb933bf21b74": b"hidden", "inbox/c6844c95a1a6": b"later"}
+    hidden, later = sent
+    assert crc32c(hidden.encode()) == crc32c(later.encode())
+    device.restart(*NOWHERE)
+    device.put(hidden, sent[hidden])
+    device.card.fail("unreadable", "segment-00000")
+    device.restart()
+    device.put(later, sent[later])
+    assert "cannot read some objects" in device.command("flush").stderr
+    device.card.mend()
+    device.flush()
+    device.proper(sent)
 
 
 def test_an_object_in_a_bad_block_is_given_up_and_its_key_goes_on(device):
