@@ -616,7 +616,11 @@ static int cmd_verify(const struct agent_config *c, char **args,
     struct spool_status st;
     uint64_t objects = 0, damaged = 0, kept_damaged = 0;
     struct folder_lock lock = {0};
-    int code = folder_lock_take(&lock, c->data, err);
+    /* An empty mount point must not pass for an intact spool. */
+    int code = fs_has(c->data, "spool") || fs_has(c->data, "identity")
+                   ? folder_lock_take(&lock, c->data, err)
+                   : err_set(err, ERR_NOT_FOUND,
+                             "%s is not an agent's data folder", c->data);
 
     (void)args;
     if (code == ERR_LOCKED) {

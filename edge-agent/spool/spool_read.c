@@ -614,15 +614,20 @@ int spool_verify(struct spool *s, uint64_t *objects, uint64_t *damaged,
     struct err why = {{0}};
     int code = 0;
 
-    s->window_len = 0; /* what the disk has is asked */
+    for (uint32_t i = 0; i < s->slot_count; i++) {
+        (void)spool_read_afresh(s, i); /* what the disk has is asked */
+    }
     *objects = 0;
     *damaged = s->found_damaged + spool_missing_count(s);
     for (uint64_t id = 0; code == 0 && (id = spool_next(s, id)) != 0;) {
         struct spool_object o;
         struct spool_stream *r = NULL;
-        uint64_t bytes = 0;
+        uint64_t bytes = 0, sequence;
         bool more = true;
         code = spool_get(s, id, &o, &text, &why);
+        if (code == 0) { /* without its seal header, it cannot be opened */
+            code = spool_segment_of(s, id, &sequence, &payload, &why);
+        }
         if (code == 0) {
             code = spool_stream_open(s, id, &r, &why);
         }

@@ -451,6 +451,9 @@ def test_commands(make_agent, tmp_path):
     a.stop()
     out = a.command("verify")
     assert out.returncode == 0 and out.stdout == "3 objects, 0 damaged\n"
+    (tmp_path / "mount").mkdir()
+    out = a.command("verify", "--data", str(tmp_path / "mount"))
+    assert out.returncode == 1 and "not an agent's data folder" in out.stderr
     out = a.command("status")
     assert out.returncode == 1 and "no agent" in out.stderr
 

@@ -256,6 +256,9 @@ static void a_bad_block_costs_its_neighbours_nothing(void **state)
     fault = (struct fault){UNREADABLE, 0, 2};
     assert_int_equal(spool_verify(w->spool, &objects, &damaged, NULL), 0);
     assert_true(objects == 15 && damaged == 1);
+    fault = (struct fault){GARBLED, 1, 0}; /* the seal header, which all need */
+    assert_int_equal(spool_verify(w->spool, &objects, &damaged, NULL), 0);
+    assert_true(objects == 15 && damaged == 5);
     end();
 }
 
