@@ -461,6 +461,9 @@ static int enroll_locked(struct enrolment *e, const char *data,
         (void)sync_memory_save(data, &e->memory, NULL);
         policy_handover_warn(e->policy, &e->id);
         policy_handover_end(e->policy, data, &e->id);
+        code = parcel_state_remove(data, err);
+    }
+    if (code == 0) {
         buf_str(name, e->id.device);
     }
     return code;

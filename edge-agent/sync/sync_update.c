@@ -325,7 +325,9 @@ void sync_update_reported(struct sync *s, const struct http_head *head)
         }
         return;
     }
-    if (u->state.phase == UPDATE_NONE || offer != u->state.offer) {
+    /* Another store may have given its offer the same number. */
+    if (u->state.phase == UPDATE_NONE || offer != u->state.offer ||
+        strcmp(r.version, u->state.next.version) != 0) {
         take_offer(s, offer, &r);
     }
     if (u->state.phase == UPDATE_DOWNLOADING) {

@@ -1,7 +1,9 @@
 #include "edge-agent/update/parcel_state.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -46,11 +48,13 @@ static bool is_sound(const void *number, const struct buf *file)
 {
     char *text = mem_strdup((const char *)file->data);
     struct parcel p = {.serial = 0};
-    int code = take_file(text, *(const uint64_t *)number, &p);
+    /* No digest covers the number, so the copy decides if that differs. */
+    bool sound =
+        take_file(text, *(const uint64_t *)number, &p) == 0 && p.serial != 0;
 
     parcel_free(&p);
     free(text);
-    return code == 0;
+    return sound;
 }
 
 static int load_held(const char *data, uint64_t number, struct parcel *out,
@@ -173,6 +177,20 @@ void parcel_state_carry_over(const char *data, struct device_id *next)
     device_id_settings_free(&after);
     parcel_state_free(&state);
     device_id_free(&present);
+}
+
+int parcel_state_remove(const char *data, struct err *err)
+{
+    char *path = mem_printf("%s/parcel", data);
+    int code = 0;
+
+    if (unlink(path) == 0) {
+        code = fs_sync_dir(data, err);
+    } else if (errno != ENOENT) {
+        code = err_errno(err, "remove %s", path);
+    }
+    free(path);
+    return code;
 }
 
 int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,

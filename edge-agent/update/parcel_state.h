@@ -41,6 +41,10 @@ void parcel_state_free(struct parcel_state *s);
 struct parcel *parcel_state_in_force(struct parcel_state *s);
 /* Sets next->kept_parcel, before @next replaces the present identity. */
 void parcel_state_carry_over(const char *data, struct device_id *next);
+/* Removes the file, after a new identity was saved. Another store may have
+ * given the device the same number, so the file would count for that identity
+ * too. */
+int parcel_state_remove(const char *data, struct err *err);
 /* Replaces the file atomically and durably. */
 int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,
                       struct err *err);

@@ -3,14 +3,16 @@
 Method: an agent at a fake gateway, with a library that makes its reads and writes fail, and with a clock that skips.
 """
 import datetime
+import os
 import pathlib
+import re
 import subprocess
 
 import pytest
 
 from rig import util
 from rig.edge import edge_gateway
-from rig.edge.edge_agent import FakeDevice
+from rig.edge.edge_agent import GODWIT, FakeDevice, enroll
 from rig.edge.edge_device import AGE, crc32c
 from rig.edge.edge_mqtt import Broker
 from rig.edge.edge_parcels import Post, signed
@@ -175,6 +177,26 @@ def test_an_unreadable_parcel_brings_back_no_retired_key(device, tmp_path):
     pathlib.Path(device.data, "parcel").touch()  # So an older agent leaves the copy behind.
     out = subprocess.run(device.arguments(), capture_output=True, text=True, timeout=60)
     assert out.returncode == 1 and "parcel: read: Input/output error" in out.stderr
+
+
+def test_a_parcel_counts_for_its_own_enrolment_whatever_the_number(device, tmp_path):
+    owner = Owner(tmp_path)
+    device.restart("--update-key", owner.public)
+    Post(device.gateway).offer(signed(owner, 5, {}, [AGE]), {})
+    device.flush()
+    device.wait(lambda: device.status()["recipients"] == [AGE])
+    path = pathlib.Path(device.data, "parcel")
+    text, written_ns = path.read_bytes(), path.stat().st_mtime_ns
+    path.write_bytes(b"3" + text[1:])
+    os.utime(path, ns=(written_ns, written_ns))
+    device.restart(*NOWHERE)
+    assert device.status()["recipients"] == [AGE]
+    device.stop()
+    path.write_bytes(text)
+    buyer = re.search("age1[a-z0-9]+", util.run(GODWIT, "identity", "create", "--output", str(tmp_path / "buyer")).stdout)[0]
+    device.gateway.numbers = 0  # Another store can give the same number.
+    device.gateway.settings["recipients"] = [buyer]
+    assert enroll(device.data, device.gateway.url, device.gateway.code()).stderr == f"seals to {buyer}\n"
 
 
 def test_an_unreadable_memory_is_restored(device):

@@ -338,6 +338,14 @@ def test_an_update_that_does_not_start_is_rolled_back(
     device.stop()
 
 
+def test_a_failed_offer_hides_no_other_release_with_its_number(gateway, make_device, owner):
+    program = b"#!/bin/sh\nexit 3\n"
+    device, offering = start_offered(make_device, gateway, owner, program)
+    assert "status 3" in error_of(device)
+    offering.line = owner.line(program, "3")
+    wait(lambda: status_of(device).get("update_version") == "3")
+
+
 def test_a_trial_ends_even_if_each_start_brings_the_device_down(
         gateway, make_device, owner, tmp_path):
     device, _ = start_offered(make_device, gateway, owner,
