@@ -225,15 +225,35 @@ static void give_up(struct launcher *l)
         "rolled back: the update passed its trial, but then kept failing");
 }
 
+/* Undoes give_up. */
+static void take_back(struct launcher *l)
+{
+    struct update_state *s = &l->state;
+
+    log_line(LOG_WARN,
+             "the originally installed agent fails too, so the update is kept",
+             "version", s->current.version, NULL);
+    s->given_up = false;
+    if (s->phase == UPDATE_FAILED &&
+        strcmp(s->next.version, s->current.version) == 0) {
+        *s = (struct update_state){.current = s->current, .offer = s->offer};
+    }
+    (void)update_state_save(l->o->data, s, NULL);
+}
+
+static bool has_failed_soon(const struct launcher *l)
+{
+    return clock_mono_ms() - l->started_ms < l->o->trial_ms;
+}
+
 /* Counts a failure of the kept update. If it keeps failing it could never fetch
  * its own repair, so the installed agent takes over. */
 static void note_crash(struct launcher *l)
 {
-    bool soon = clock_mono_ms() - l->started_ms < l->o->trial_ms;
-
-    l->crashes = soon ? l->crashes + 1 : 1;
+    l->crashes = has_failed_soon(l) ? l->crashes + 1 : 1;
     if (l->crashes == LAUNCHER_STARTS_MAX) {
         give_up(l);
+        return; /* without a pause, so that both meet the same conditions */
     }
     clock_sleep_ms(PAUSE_MS);
 }
@@ -258,6 +278,10 @@ static void after_agent(struct launcher *l, int status)
     } else if (status != 0 && (l->on_kept || l->on_trial)) {
         note_crash(l);
         return;
+    }
+    if (status != 0 && l->crashes == LAUNCHER_STARTS_MAX &&
+        has_failed_soon(l)) {
+        take_back(l);
     }
     exit(killed ? 128 + WTERMSIG(status) : WEXITSTATUS(status));
 }

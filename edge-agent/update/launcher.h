@@ -14,7 +14,9 @@
  *
  * The launcher restarts a kept update that fails. After LAUNCHER_STARTS_MAX
  * failures in a row, each within the time of a trial, it runs the installed
- * agent, which can fetch a repair. Only a new trial runs that update again.
+ * agent, which can fetch a repair. Only a new trial runs that update again. But
+ * if the installed agent fails as soon, the device or its settings are at
+ * fault, and the update stays in use.
  *
  * Threads: call it before any other thread exists.
  */

@@ -383,6 +383,21 @@ def test_a_kept_update_that_keeps_failing_gives_way(gateway, make_device, owner,
     assert state_of(device)["phase"] == "failed"
 
 
+def test_a_kept_update_stays_if_no_agent_can_start(make_device, owner, tmp_path):
+    program, folder = compiled(tmp_path / "good", the_agent()), tmp_path / "data/update"
+    device = make_device("--update-key", owner.public)
+    device.stop()
+    (folder / "state.json").write_text(json.dumps({"current": owner.line(program, "2"), "offer": 1}))
+    (tmp_path / "good").rename(folder / f"godwit-edge-{hashlib.sha256(program).hexdigest()[:16]}")
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        device.flags += ["--listen", f"127.0.0.1:{taken.getsockname()[1]}"]
+        device.start(wait=False)
+        assert device.process.wait(60) == 1 and "Address already in use" in device.text()
+    del device.flags[-2:]
+    device.start()
+    assert (device.text().count("starting an update"), device.status()["update"]) == (6, "none")
+
+
 def test_an_agent_with_nothing_to_send_passes_its_trial(gateway, make_device, owner,
                                                         tmp_path, monkeypatch):
     """The test plays the launcher, so that no deadline can end the trial."""
