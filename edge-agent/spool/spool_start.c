@@ -600,8 +600,6 @@ int spool_start(struct spool *s, struct err *err)
         s->sequence = 0;
         s->slots = mem_calloc(files + 1, sizeof s->slots[0]);
         s->slot_count = files;
-        /* What is there stays in use when the bound was lowered. */
-        s->slot_max = s->slot_max > files ? s->slot_max : files;
         found = mem_calloc(files + 1, sizeof found[0]);
     }
     for (uint32_t i = 0; i < files && code == 0; i++) {

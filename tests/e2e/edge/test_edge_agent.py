@@ -458,6 +458,17 @@ def test_commands(make_agent, tmp_path):
     assert out.returncode == 1 and "no agent" in out.stderr
 
 
+def test_a_lowered_limit_keeps_the_objects_and_refuses_more(make_agent):
+    a = make_agent()
+    a.put("sensors/large", bytes(5 << 20))
+    a.stop()
+    a.flags = ["--max-bytes", "4MiB"]
+    a.start()
+    assert a.status()["segments_max"] == 4 and a.keys("sensors") == ["large"]
+    status, answer, _ = a.ask("PUT", "/sensors/more", b"1")
+    assert status == 507 and b"the spool is full" in answer
+
+
 def test_a_full_agent_refuses_or_sheds_by_policy(make_agent):
     a = make_agent("--max-objects", "5")
     for i in range(5):
