@@ -717,7 +717,9 @@ static int open_cache(struct agent *a, struct err *err)
     char *path;
     int code;
 
-    if (c->cache == 0) {
+    /* A device that is yet to enrol itself starts anew when it has done so. */
+    if (c->cache == 0 ||
+        (a->below == NULL && c->code != NULL && c->gateway != NULL)) {
         return 0;
     }
     if (a->id.key.len == 0 || c->s3_endpoint != NULL) {

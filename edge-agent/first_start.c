@@ -97,6 +97,10 @@ int first_start_run(const struct agent_config *c, struct err *err)
             code = wait_for_cluster(c, failures, &signo, err);
         }
     }
-    return code == 0 && signo == AGENT_ENROLLED ? agent_run(c, &signo, err)
-                                                : code;
+    /* If another program sends that signal, the agent only starts anew. A
+     * service manager would not restart one that ends without an error. */
+    while (code == 0 && signo == AGENT_ENROLLED) {
+        code = agent_run(c, &signo, err);
+    }
+    return code;
 }

@@ -4,6 +4,7 @@ Method: agents with a group's code at a real store; data folders that are dated 
 """
 import json
 import os
+import signal
 import socket
 import subprocess
 
@@ -48,7 +49,7 @@ def test_a_device_that_starts_offline_keeps_its_readings(store, make_agent):
     code = group_code(store, "late")
     store.stop()
     try:
-        a = make_agent("--gateway", f"https://127.0.0.1:{store.port}", "--code", code)
+        a = make_agent("--gateway", f"https://127.0.0.1:{store.port}", "--code", code, "--cache", "1MiB")
         a.put("inbox/first", b"1")
     finally:
         store.start()
@@ -57,6 +58,9 @@ def test_a_device_that_starts_offline_keeps_its_readings(store, make_agent):
     (device,) = members(store, "late")
     assert [o["Key"] for o in listed()] == [f"late/{device['name']}/first"]
     util.eventually(lambda: f"does not use {AGE}" in edge_device.edge(store, "show", device["name"]))
+    starts = a.text().count("msg=ready")
+    a.process.send_signal(signal.SIGUSR1)
+    util.eventually(lambda: a.text().count("msg=ready") > starts)
     a.stop()
     out = edge_agent.enroll(a.data, f"https://127.0.0.1:{store.port}", code,
                             "--recipient", a.recipient)
