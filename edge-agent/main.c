@@ -510,11 +510,11 @@ static int export_refused(const struct agent_config *c,
 }
 
 /* Lists the refused objects and those that wait behind them. It exports the
- * former if @folder is not NULL. */
+ * former if @folder is not NULL, also after one of them has failed. */
 static int walk_refused(const struct agent_config *c, const char *folder,
                         struct err *err)
 {
-    uint64_t after = 0, before = UINT64_MAX;
+    uint64_t after = 0, before = UINT64_MAX, failed = 0;
     int code = folder != NULL ? fs_mkdirs(folder, err) : 0;
 
     while (code == 0 && after != before) {
@@ -531,13 +531,19 @@ static int walk_refused(const struct agent_config *c, const char *folder,
              code == 0 && o != NULL; o = o->next) {
             after = json_u64_or(o, "id", 0);
             print_refused(o);
-            if (folder != NULL && json_u64_or(o, "waits_for", 0) == 0) {
-                code = export_refused(c, o, folder, err);
+            if (folder != NULL && json_u64_or(o, "waits_for", 0) == 0 &&
+                export_refused(c, o, folder, err) != 0) {
+                fprintf(stderr, "godwit-edge: %s\n", err->text);
+                failed++;
             }
         }
         json_tree_free(page);
         buf_free(&body);
         free(path);
+    }
+    if (code == 0 && failed > 0) {
+        return err_set(err, ERR_IO, "objects that could not be exported: %llu",
+                       (unsigned long long)failed);
     }
     return code;
 }

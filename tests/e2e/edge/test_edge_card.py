@@ -13,7 +13,7 @@ import pytest
 from rig import util
 from rig.edge import edge_gateway
 from rig.edge.edge_agent import GODWIT, FakeDevice, enroll
-from rig.edge.edge_device import AGE, crc32c
+from rig.edge.edge_device import AGE, DENIED, crc32c
 from rig.edge.edge_mqtt import Broker
 from rig.edge.edge_parcels import Post, signed
 from rig.edge.edge_updates import Owner
@@ -343,6 +343,17 @@ def test_a_hidden_object_is_not_overtaken_by_another_key_with_its_hash(device):
     device.card.mend()
     device.flush()
     device.proper(sent)
+
+
+def test_an_export_goes_on_after_an_unreadable_object(device, tmp_path):
+    fill(device, 20, 60 * KIB)
+    fail_at(device, "unreadable", "inbox/002")
+    device.gateway.judge = lambda _: DENIED
+    device.restart()
+    device.command("flush")
+    out = device.command("refused", "export", str(tmp_path / "out"))
+    assert out.returncode == 1 and "Input/output error" in out.stderr
+    assert len(list(tmp_path.glob("out/*.json"))) == 19
 
 
 def test_an_object_in_a_bad_block_is_given_up_and_its_key_goes_on(device):
