@@ -103,12 +103,14 @@ uint64_t parcel_folder_missing(const struct parcel_folder *f,
 
 /* ---- removing ---- */
 
+/* What another user has left in a parcel's folder must not keep its files. */
 static int remove_one(const char *path, const struct stat *st, int kind,
                       struct FTW *at)
 {
     (void)st;
     (void)at;
-    return kind == FTW_DP ? rmdir(path) : unlink(path);
+    (void)(kind == FTW_DP ? rmdir(path) : unlink(path));
+    return 0;
 }
 
 static int walk(const char *path,

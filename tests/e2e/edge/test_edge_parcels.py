@@ -107,6 +107,23 @@ def test_no_enrolment_brings_back_a_retired_key(store, owner, tmp_path):
     assert offline_recipients(other, "gate", "--group", "doors", key=Owner(other).public) == [old]
 
 
+def test_a_foreign_file_keeps_no_old_parcel(gateway, make_device, owner, tmp_path, monkeypatch):
+    device, post, current = make_device(*flags(owner, tmp_path)), Post(gateway), tmp_path / "in/current"
+    if os.geteuid() == 0:
+        device.stop()
+        plain = device.arguments()
+        monkeypatch.setattr(device, "arguments", lambda: ["setpriv", "--bounding-set=-dac_override", *plain])
+        device.start()
+    old = {f"{i}/model": b"%d" % i for i in range(4)}
+    post.offer(signed(owner, 1, old), old)
+    wait(lambda: files_in(current) == old)
+    for i in range(4):
+        folder_of(current, {f"{i}/cache/foreign": b""})
+        (current / f"{i}/cache").chmod(0o555)
+    post.offer(signed(owner, 2, {"new": b"new"}), {"new": b"new"})
+    wait(lambda: os.listdir(tmp_path / "in/.parcel-files") == [digest(b"new")])
+
+
 def test_a_group_gets_files_and_recipients(store, owner, tmp_path):
     old, new = identity(tmp_path / "identity"), identity(tmp_path / "new.key")
     edge(store, "group", "cams", "--bucket", "sensors", "--recipient", old)
