@@ -215,17 +215,24 @@ static bool needs_list(const struct spool *s)
     return spool_refused_count(s) > 0 || s->doubt.seen != NULL;
 }
 
+bool spool_list_prepare(struct spool *s)
+{
+    uint64_t size;
+
+    return s->cursor_file >= 0 &&
+           s->disk.size(s->disk.data, s->cursor_file, &size, NULL) == 0 &&
+           (size >= SPOOL_LISTS_END ||
+            spool_zero(s, s->cursor_file, size, SPOOL_LISTS_END, NULL) == 0);
+}
+
 void spool_list_save(struct spool *s)
 {
     static const uint8_t head[LIST_HEAD] = {'G', 'W', 'S', 'H'};
     struct buf b = {0};
-    uint64_t size, through;
+    uint64_t through;
     size_t len;
 
-    if (!needs_list(s) ||
-        s->disk.size(s->disk.data, s->cursor_file, &size, NULL) != 0 ||
-        (size < SPOOL_LISTS_END &&
-         spool_zero(s, s->cursor_file, size, SPOOL_LISTS_END, NULL) != 0)) {
+    if (!needs_list(s) || !spool_list_prepare(s)) {
         return;
     }
     buf_append(&b, head, sizeof head);

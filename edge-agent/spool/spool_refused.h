@@ -42,6 +42,9 @@ struct spool;
 
 /* Sets the held object @id aside: it is refused and resting (spool_index.h). */
 void spool_refuse(struct spool *s, uint64_t id, const char *why);
+/* Makes room for the lists, which otherwise happens when one is first needed.
+ * Returns false if the disk does not allow it. */
+bool spool_list_prepare(struct spool *s);
 size_t spool_refused_count(const struct spool *s);
 /* Returns the first refused object after @id, or NULL. It is borrowed. */
 struct index_entry *spool_refused_after(struct spool *s, uint64_t id);

@@ -228,6 +228,7 @@ def test_what_fails_or_is_refused_is_kept(tmp_path, odd):
 def test_a_restart_brings_no_older_version_back(tmp_path, odd):
     agent = S3Agent(tmp_path, odd, "box", ("A", "S"), "--hours", util.distant_hours())
     try:
+        assert len(agent.spool()) == 72 << 10  # The cursor has room for its lists before the disk can be full.
         agent.give("waits", b"")
         agent.give("state", b"old")
         agent.give("state", b"urgent", x_godwit_class="9")

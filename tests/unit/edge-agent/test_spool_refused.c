@@ -175,6 +175,24 @@ static void they_give_way_first_and_only_by_the_rule(void **state)
     }
 }
 
+static void a_full_disk_brings_no_delivered_object_back(void **state)
+{
+    struct world *w = world_new(1, SPOOL_REFUSE, 100);
+
+    (void)state;
+    assert_int_equal(put_small(w, 5), 0);
+    assert_int_equal(put_small(w, 5), 0);
+    assert_int_equal(spool_commit(w->spool, NULL), 0);
+    assert_true(spool_list_prepare(w->spool));
+    w->sim->size_max = 1;
+    spool_drop(w->spool, 2, SPOOL_DELIVERED);
+    assert_int_equal(spool_save(w->spool, NULL), 0);
+    spool_close(w->spool);
+    world_open(w);
+    assert_true(holds(w, 1) && !holds(w, 2));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +200,7 @@ int main(void)
         cmocka_unit_test(a_list_never_loses_an_object),
         cmocka_unit_test(a_delivery_that_overtook_the_refusal_is_not_repeated),
         cmocka_unit_test(they_give_way_first_and_only_by_the_rule),
+        cmocka_unit_test(a_full_disk_brings_no_delivered_object_back),
     };
 
     log_set_level(LOG_ERROR);
