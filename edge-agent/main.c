@@ -302,6 +302,15 @@ static int cmd_get(const struct agent_config *c, char **args, struct err *err)
     return code;
 }
 
+/* For a command whose only result is what it has printed. */
+static int check_printed(int code, struct err *err)
+{
+    if (code == 0 && (fflush(stdout) != 0 || ferror(stdout))) {
+        return err_set(err, ERR_IO, "could not write to the standard output");
+    }
+    return code;
+}
+
 /* Keys as the XML has them: escaped ones stay so. One page after the other. */
 static int cmd_ls(const struct agent_config *c, char **args, struct err *err)
 {
@@ -343,7 +352,7 @@ static int cmd_ls(const struct agent_config *c, char **args, struct err *err)
     }
     free(token);
     free(place);
-    return code;
+    return check_printed(code, err);
 }
 
 static void print_account(const struct json_node *account)
@@ -397,7 +406,7 @@ static int cmd_status(const struct agent_config *c, char **args,
         print_members((char *)body.data);
     }
     buf_free(&body);
-    return code;
+    return check_printed(code, err);
 }
 
 /* Prints the value of each field @name in @head, between two texts. */
@@ -545,7 +554,7 @@ static int walk_refused(const struct agent_config *c, const char *folder,
         return err_set(err, ERR_IO, "objects that could not be exported: %llu",
                        (unsigned long long)failed);
     }
-    return code;
+    return folder == NULL ? check_printed(code, err) : code;
 }
 
 static int drop_refused(const struct agent_config *c, const char *which,

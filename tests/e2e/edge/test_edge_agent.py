@@ -458,6 +458,15 @@ def test_commands(make_agent, tmp_path):
     assert out.returncode == 1 and "no agent" in out.stderr
 
 
+def test_a_listing_that_cannot_be_written_is_no_success(make_agent):
+    a = make_agent()
+    a.put("inbox/reading", b"1")
+    for command in ["ls"], ["status", "--json"]:
+        with open("/dev/full", "wb") as full:
+            out = subprocess.run([EDGE, *command, "--data", a.data], stdout=full, stderr=subprocess.PIPE, text=True)
+        assert out.returncode == 1 and "could not write" in out.stderr
+
+
 def test_a_lowered_limit_keeps_the_objects_and_refuses_more(make_agent):
     a = make_agent()
     a.put("sensors/large", bytes(5 << 20))
