@@ -177,11 +177,13 @@ static int find_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
 {
     /* Nothing is shed for a record that cannot be written anyway. */
     int code = s->unwritable ? spool_save(s, err) : 0;
+    /* Above a bound that was lowered, the spool does not grow. But it shrinks
+     * by deliveries, and sheds no more than the new segment needs. */
+    uint64_t used_max = larger_u64(s->slot_max, spool_slots_used(s));
 
     while (code == 0) {
-        /* More may be there than there is to be: the bound was lowered. */
         bool over =
-            s->slot_count > s->slot_max && spool_slots_used(s) >= s->slot_max;
+            s->slot_count > s->slot_max && spool_slots_used(s) >= used_max;
         *slot = over ? SPOOL_NONE : free_slot(s);
         if (*slot != SPOOL_NONE && s->slots[*slot].failures > 0 &&
             s->slot_count < *slots_max && grow(s, NULL) == 0) {

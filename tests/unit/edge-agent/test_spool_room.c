@@ -261,6 +261,18 @@ static void a_lower_bound_counts_at_once(void **state)
     assert_true(fill(w, 5) * SIZE > 3 * MIB);
 }
 
+static void a_lower_bound_sheds_only_for_what_is_new(void **state)
+{
+    struct world *w = *state;
+    size_t held = fill(w, 5);
+
+    w->rules.max_bytes = 4 * MIB;
+    w->rules.when_full = SPOOL_OLDEST;
+    spool_set_rules(w->spool, &w->rules);
+    assert_int_equal(put(w, 5, NULL), 0);
+    assert_int_equal(w->shed, held / 8);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -271,6 +283,7 @@ int main(void)
         TEST(what_is_reserved_is_not_shed_for_others),
         TEST(the_lowest_priority_gives_way_to_none_below_it),
         TEST(a_lower_bound_counts_at_once),
+        TEST(a_lower_bound_sheds_only_for_what_is_new),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
