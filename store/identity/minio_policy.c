@@ -452,7 +452,7 @@ static void deny_object_acls(struct rewriting *w, struct statement *s)
     struct set names[2] = {{0}, {0}};
     const struct minio_action *row;
 
-    if (!s->deny || s->negated || s->setting.anonymous ||
+    if (!s->deny || s->setting.anonymous ||
         set_equals(&s->resources[MINIO_ON_OBJECT],
                    &s->resources[MINIO_ON_OBJECTS_BUCKET])) {
         return;

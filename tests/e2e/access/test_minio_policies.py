@@ -92,6 +92,8 @@ def test_policies_of_service_accounts(store, tmp):
     ([ALL, deny("PutBucketPolicy", "pay")], "put-public"),
     ([ALL, deny("*", "pay/home/ada/*")],
      "get-acl:home/ada/a put-acl:home/ada/a put-version-acl:home/ada/a"),
+    ([ALL, deny("*", NotResource=[ARN + "pay", ARN + "pay/home/b"])],
+     "get-acl:home/ada/a put-acl:home/ada/a put-version-acl:home/ada/a"),
     ([ALL, deny("ListBucketVersions PutObjectVersionTagging", "*")],
      "list-versions put-version-tags"),
     ([ALL, deny("ListBucket", "*")], "list-versions")])
