@@ -268,20 +268,22 @@ static int show_root_error(struct request *r, int rc, const struct err *err)
     return rc == ERR_PRECONDITION ? admin_show_error(r, rc, err) : rc;
 }
 
-/* Uploads take "alias/NAME" for NAME, and "aws/s3" for "s3". So they could not
+/* Uploads take "alias/NAME" for NAME, and "aws/s3" for "s3". So they cannot
  * select a key with such a name. */
 static int create_key(struct request *r, const char *name, uint32_t *number,
                       const struct command_actor *by, struct err *err)
 {
     char selected[META_MASTER_NAME_MAX + 1];
+    int rc = master_keys_add(r->store, name, false, number, by, err);
 
-    if (s3_sse_key_name(name, selected) && strcmp(selected, name) != 0) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "name: uploads that name %s get the key %s, so use that "
-                       "name instead",
-                       name, selected);
+    if (rc == 0 && s3_sse_key_name(name, selected) &&
+        strcmp(selected, name) != 0) {
+        notices_add(
+            r,
+            "uploads that name %s get the key %s, so they do not use this one",
+            name, selected);
     }
-    return master_keys_add(r->store, name, false, number, by, err);
+    return rc;
 }
 
 /* ?name=NAME and what to do: create, rotate, disable or enable; or ?root, to

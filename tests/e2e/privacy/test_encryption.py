@@ -644,8 +644,8 @@ def test_the_client_of_aws(server, keys, raw, bucket, tmp):
     assert json.loads(told.stdout)["SSEKMSKeyId"] == bucket
 
 
-def test_no_key_gets_a_name_by_which_uploads_select_another(make_server):
+def test_a_name_by_which_uploads_select_another_key_gets_a_warning(make_server):
     s = make_server()
     for name, selected in ("alias/pay", "pay"), ("aws/s3", "s3"):
         done = s.cli("kms", "add", name, check=False, text=True)
-        assert done.returncode == 2 and f"get the key {selected}," in done.stderr
+        assert done.returncode == 0 and f"get the key {selected}," in done.stderr
