@@ -12,6 +12,7 @@
 #include "base/monitor/alarm.h"
 #include "cluster/cluster.h"
 #include "crypto/prim.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/root_source.h"
 #include "store/store.h"
@@ -86,18 +87,31 @@ int root_file_write(struct store *store, const struct root_keys *keys,
 
 /* ---- watching ---- */
 
+/* Returns true unless it is certain that none of @keys wraps a master key. */
+static bool may_be_needed(struct store *store, const struct root_keys *keys)
+{
+    struct meta_master_key *rows = NULL;
+    uint8_t key[MASTER_KEY];
+    size_t count = 0;
+    bool needed = meta_master_keys(store->meta, true, &rows, &count, NULL) != 0;
+
+    for (size_t i = 0; i < count && !needed; i++) {
+        needed = master_key_derive_row(keys, &rows[i], "", key);
+    }
+    mem_wipe(key, sizeof key);
+    free(rows);
+    return needed;
+}
+
 bool root_file_is_stale(struct store *store)
 {
     char *path = root_source_file(store);
     struct root_keys found = {.count = 0};
-    uint8_t root[ROOT_KEY];
     bool is_stale = root_source_is_provided(store) &&
-                    master_keys_root(store, root) &&
                     root_keys_load(path, NULL, &found, NULL) == 0 &&
-                    !root_keys_has(&found, root);
+                    !may_be_needed(store, &found);
 
     mem_wipe(&found, sizeof found);
-    mem_wipe(root, sizeof root);
     free(path);
     return is_stale;
 }
@@ -153,7 +167,7 @@ static bool watch_source(struct store *store)
     int rc = 0;
 
     if (o->master_key_command == NULL && !root_source_is_stream(store) &&
- master_keys_root(store, root)) {
+        master_keys_root(store, root)) {
         rc = o->master_key_passphrase != NULL
                  ? check_passphrase(store, root, &err)
                  : check_source(store, root, &err);

@@ -24,8 +24,8 @@ int root_file_write(struct store *store, const struct root_keys *keys,
  */
 int root_file_may_write(struct store *store, struct err *err);
 /* Returns true if the operator provides the root key, and DATA/master.key is
- * left from before that, with only earlier keys. A file with the current key
- * may be the operator's own source, so it is never stale. */
+ * left from before that, with only keys that wrap nothing any more. Any other
+ * file may be the operator's own source, or the last copy of a lost key. */
 bool root_file_is_stale(struct store *store);
 
 /* Raises or clears the alarms "root-key-file" and "root-key-none". Returns

@@ -93,6 +93,18 @@ def test_the_file_from_before_a_provided_key_is_a_trace(store, tmp_path):
     eventually(lambda: "root key on disk: none" in kms(s, "root").stdout)
 
 
+def test_a_file_with_a_key_that_is_needed_is_not_to_be_removed(store, tmp_path):
+    s = store()
+    lost = start_without_key(s)
+    assert kms(s, "root", "rotate", "--accept-loss").returncode == 0
+    source = tmp_path / "key"
+    source.write_text(OTHER_KEY + s.key_file.read_text())
+    s.key_file.write_text(s.key_file.read_text() + lost)
+    s.flags += ["--master-key", str(source)]
+    assert kms(s.restart(), "root", "rotate").returncode == 0
+    assert str(s.key_file) not in kms(s, "root").stdout
+
+
 def test_a_store_without_encrypted_data_gets_a_new_key_and_backups(store, tmp_path):
     s = store(encrypted=False)
     start_without_key(s)
