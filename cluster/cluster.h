@@ -178,6 +178,8 @@ struct cluster_root_keys {
     int (*give_stored)(void *arg, struct buf *out, struct err *err);
     /* Writes this server's root keys to their file again. */
     int (*save)(void *arg, struct err *err);
+    /* Appends a list of the root key's shares on this server's drives. */
+    void (*list_shares)(void *arg, struct buf *list);
 };
 /* Installs the callbacks that read and store this server's root keys. Call this
  * function before cluster_start. */
@@ -202,6 +204,9 @@ int cluster_fetch_root_keys(struct cluster *c, struct buf *out,
                             struct err *err);
 /* Has each server write its root keys to their file again. */
 int cluster_save_root_keys(struct cluster *c, struct err *err);
+/* Appends what @list_shares gives on each of them. A server of a release before
+ * 0.8.0 adds nothing. */
+int cluster_list_shares(struct cluster *c, struct buf *list, struct err *err);
 
 void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
                    const char *endpoint);

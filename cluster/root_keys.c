@@ -18,8 +18,10 @@
  *      3: reply u8 state, u64 round, 8 bytes the root key's mark. State 1: all
  *         its drives have shares of that round and key; 2: it is not meant to
  *         have any; 0: neither
+ *      4: reply a list of the shares on its drives, without their values
+ *         (store/mirror/mirror_reader.h)
  *
- * Only a server with the role gateway or meta may ask questions 1 and 2. A
+ * Only a server with the role gateway or meta may ask questions 1, 2 and 4. A
  * server whose operator provides the keys, as with --master-key, refuses
  * question 1.
  */
@@ -31,7 +33,7 @@
 #include "cluster/cluster_internal.h"
 #include "crypto/root_key.h"
 
-enum question { HAS, GIVE, SAVE, SHARES };
+enum question { HAS, GIVE, SAVE, SHARES, LIST };
 
 static bool keeps_keys(const struct meta_server *s)
 {
@@ -92,7 +94,7 @@ int cluster_answer_root_lost(struct cluster *c, struct net_request *r,
     const struct cluster_root_keys *keys = &c->root_keys;
     int rc;
 
-    if (r->head_len != 1 || r->head[0] > SHARES || keys->has == NULL) {
+    if (r->head_len != 1 || r->head[0] > LIST || keys->has == NULL) {
         return malformed(err);
     }
     if (r->head[0] == HAS) {
@@ -108,6 +110,10 @@ int cluster_answer_root_lost(struct cluster *c, struct net_request *r,
     rc = check_asker(c, r->server, err);
     if (rc != 0) {
         return rc;
+    }
+    if (r->head[0] == LIST) {
+        keys->list_shares(keys->arg, answer);
+        return 0;
     }
     return r->head[0] == GIVE ? keys->give_stored(keys->arg, answer, err)
                               : keys->save(keys->arg, err);
@@ -253,5 +259,27 @@ int cluster_save_root_keys(struct cluster *c, struct err *err)
     int rc = ask_each(c, SAVE, &nobody, &answer, err);
 
     buf_free(&answer);
+    return rc;
+}
+
+int cluster_list_shares(struct cluster *c, struct buf *list, struct err *err)
+{
+    struct meta_registry r = {0};
+    int rc = meta_registry_local(c->meta, &r, err);
+
+    for (size_t i = 0; i < r.server_count && rc == 0; i++) {
+        struct buf answer = {0};
+        if (!is_asked(c, &r.servers[i])) {
+            continue;
+        }
+        rc = ask(c, r.servers[i].id, LIST, &answer, err);
+        if (rc == 0 && answer.len > 0) {
+            buf_append(list, answer.data, answer.len);
+        }
+        /* An older server takes the question for a malformed one. */
+        rc = rc == ERR_BAD_INPUT ? 0 : rc;
+        buf_free(&answer);
+    }
+    meta_registry_free(&r);
     return rc;
 }

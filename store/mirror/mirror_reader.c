@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/threads/patience.h"
+#include "base/wire.h"
 #include "meta/command/partition.h"
 #include "store/mirror/chain.h"
 
@@ -222,6 +223,60 @@ void mirror_reader_add_keys(const struct mirror_reader *r,
     }
     mem_wipe(key, sizeof key);
     mem_wipe(&found, sizeof found);
+}
+
+/* A record begins with the mark and the round, which together name a split. */
+#define SPLIT_BYTES (ROOT_MARK + sizeof(uint64_t))
+#define RECORD_BYTES (SPLIT_BYTES + sizeof(uint16_t) + 1)
+
+void mirror_reader_list_shares(const struct mirror_reader *r, struct buf *list)
+{
+    const struct listing *all = &r->folders.listing;
+    struct found_shares found;
+
+    for (size_t i = 0; i < all->count; i++) {
+        const struct listed *s = &all->items[i];
+        if (s->name.kind != STREAM_KEY) {
+            continue;
+        }
+        find_shares(r, s, &found);
+        for (unsigned n = 0; n < found.count; n++) {
+            buf_append(list, s->name.mark, ROOT_MARK);
+            put_u64(list, s->name.sequence);
+            put_u16(list, found.shares[n].number);
+            put_u8(list, (uint8_t)found.needed);
+        }
+    }
+    mem_wipe(&found, sizeof found);
+}
+
+static unsigned count_shares(const struct buf *list, const uint8_t *split)
+{
+    bool *seen = mem_calloc(UINT16_MAX + 1, sizeof *seen);
+    unsigned count = 0;
+
+    for (size_t at = 0; at + RECORD_BYTES <= list->len; at += RECORD_BYTES) {
+        const uint8_t *record = list->data + at;
+        if (memcmp(record, split, SPLIT_BYTES) == 0) {
+            uint16_t number = load_u16(record + SPLIT_BYTES);
+            count += !seen[number];
+            seen[number] = true;
+        }
+    }
+    free(seen);
+    return count;
+}
+
+bool mirror_reader_shares_suffice(const struct buf *list, const uint8_t *mark)
+{
+    for (size_t at = 0; at + RECORD_BYTES <= list->len; at += RECORD_BYTES) {
+        const uint8_t *record = list->data + at;
+        if (memcmp(record, mark, ROOT_MARK) == 0 &&
+            count_shares(list, record) >= record[RECORD_BYTES - 1]) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int refuse_key(const struct mirror_reader *r, struct err *err)

@@ -31,6 +31,12 @@ bool mirror_reader_files_of(const struct mirror_reader *r, uint32_t server,
 /* Adds to @keys the root keys of which enough shares were found. */
 void mirror_reader_add_keys(const struct mirror_reader *r,
                             struct root_keys *keys);
+/* Appends a record for each share that was found, without the share itself: the
+ * key's mark, u64 its round, u16 its number, and u8 how many give the key. */
+void mirror_reader_list_shares(const struct mirror_reader *r, struct buf *list);
+/* Returns true if such a @list, which may join those of several servers, has
+ * enough shares of one round of the key with this @mark. */
+bool mirror_reader_shares_suffice(const struct buf *list, const uint8_t *mark);
 /* Decrypts the server's files into @frame (data_files.h), and uses @keys from
  * now on, which must stay valid. Returns ERR_DENIED if they lack the root key,
  * and ERR_UNAVAILABLE for too few drives. The message says what to do. */

@@ -17,18 +17,29 @@
 #include "store/open/drive_set.h"
 #include "store/store.h"
 
+/* Returns NULL if the mirror is off, or the drives have none. */
+static struct mirror_reader *open_mirror(const struct store *store,
+                                         const struct drive_paths *own)
+{
+    struct mirror_reader *found = NULL;
+    enum mirror_option option;
+
+    if (mirror_option_parse(store->options->catalogue_mirror, &option) &&
+        option != MIRROR_OFF) {
+        mirror_reader_open((const char *const *)own->items, own->count,
+                           own->count, &found, NULL);
+    }
+    return found;
+}
+
 /* Leaves @files empty unless @keys or the drives' shares open them. */
 static void read_files(const struct store *store, struct root_keys *keys,
                        struct buf *files)
 {
     struct drive_paths own = drive_paths(store);
-    struct mirror_reader *found = NULL;
-    enum mirror_option option;
+    struct mirror_reader *found = open_mirror(store, &own);
 
-    if (mirror_option_parse(store->options->catalogue_mirror, &option) &&
-        option != MIRROR_OFF &&
-        mirror_reader_open((const char *const *)own.items, own.count, own.count,
-                           &found, NULL) == 0) {
+    if (found != NULL) {
         mirror_reader_add_keys(found, keys);
         mirror_reader_unlock(found, keys, files, NULL);
     }
@@ -122,4 +133,16 @@ bool lost_files_have_root_key(const struct store *store,
     buf_wipe(&files);
     mem_wipe(&keys, sizeof keys);
     return have;
+}
+
+void lost_files_list_shares(void *store, struct buf *list)
+{
+    struct drive_paths own = drive_paths(store);
+    struct mirror_reader *found = open_mirror(store, &own);
+
+    if (found != NULL) {
+        mirror_reader_list_shares(found, list);
+    }
+    mirror_reader_free(found);
+    drive_paths_free(&own);
 }

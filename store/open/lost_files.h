@@ -11,6 +11,7 @@
 
 #include "crypto/root_key.h"
 
+struct buf;
 struct err;
 struct store;
 
@@ -24,5 +25,8 @@ int lost_files_credentials(struct store *store, struct err *err);
  * drives of this server. Any thread that may block can call it. */
 bool lost_files_have_root_key(const struct store *store,
                               const uint8_t mark[ROOT_MARK]);
+/* Appends the list of the shares on the drives of this struct store
+ * (mirror_reader_list_shares). Any thread that may block can call it. */
+void lost_files_list_shares(void *store, struct buf *list);
 
 #endif

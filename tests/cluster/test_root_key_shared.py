@@ -24,6 +24,10 @@ def alarms(member):
     return {(a["name"], a["server"]) for a in member.status()["alarms"]}
 
 
+def rounds_of_shares(cluster):
+    return {share.name for m in cluster.members for share in pathlib.Path(m.data).glob("drives/*/*/key-*")}
+
+
 def test_lost_files_come_back_and_a_lost_key_is_replaced(tmp_path):
     with Cluster(2, flags=["--drives", "3"]) as c:
         one, two = c.members
@@ -66,6 +70,27 @@ def test_lost_files_come_back_and_a_lost_key_is_replaced(tmp_path):
         restart(two, [])
         persist(lambda: two.raw().put("bkt", "new", b"new", S3))
         assert persist(lambda: one.raw().get("bkt", "new")).body == b"new"
+
+
+def test_a_key_that_only_all_drives_together_have_is_not_given_up():
+    with Cluster(2, flags=["--drives", "3"]) as c:
+        one, two = c.members
+        key = key_file(one).read_text()
+        persist(lambda: one.raw().request("PUT", "bkt"))
+        persist(lambda: one.raw().put("bkt", "k", b"secret", S3))
+        eventually(lambda: len(rounds_of_shares(c)) == 1)
+        for member in c.members:
+            member.stop()
+            key_file(member).unlink()
+            member.more = NONE
+        c.start_all()
+        eventually(lambda: two.cli("kms", "root", "rotate").stderr.count("drives still have the root key"))
+        assert "drives still have the root key" in two.cli("kms", "root", "rotate", "--accept-loss").stderr
+
+        c.kill_all()
+        others = [f"--other-drive={drive}" for drive in pathlib.Path(two.data, "drives").iterdir()]
+        done = run_godwit("catalogue", "restore", "--data", one.data, "--from-drives", "--force", "--yes", *others)
+        assert done.returncode == 0 and key_file(one).read_text() == key, done
 
 
 def test_servers_that_rejoin_get_the_earlier_key_and_keep_the_later_one(tmp_path):

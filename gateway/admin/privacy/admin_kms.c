@@ -8,6 +8,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/cluster.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/privacy/root_loss.h"
@@ -22,6 +23,7 @@
 #include "store/keys/root_change.h"
 #include "store/keys/root_file.h"
 #include "store/keys/root_source.h"
+#include "store/mirror/mirror_reader.h"
 #include "store/open/lost_files.h"
 #include "store/options.h"
 #include "store/secrets/secrets.h"
@@ -130,6 +132,32 @@ static void warn_of_devices(struct request *r)
     }
 }
 
+static int check_drives_lack(struct store *store, const uint8_t mark[ROOT_MARK],
+                             struct err *err)
+{
+    struct buf shares = {0};
+    int rc;
+
+    if (lost_files_have_root_key(store, mark)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the drives still have the root key; start this server "
+                       "without --master-key none to get it back");
+    }
+    if (store->cluster == NULL) {
+        return 0;
+    }
+    lost_files_list_shares(store, &shares);
+    rc = cluster_list_shares(store->cluster, &shares, err);
+    if (rc == 0 && mirror_reader_shares_suffice(&shares, mark)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the cluster's drives still have the root key; start all "
+                     "servers without --master-key none, and if none gets the "
+                     "key, use `godwit catalogue restore --from-drives`");
+    }
+    buf_free(&shares);
+    return rc;
+}
+
 /* A new key would destroy the shares, which may be the last copy. The current
  * root key is the one whose mark begins the newest version of "s3". */
 static int check_drives_lack_key(struct store *store, struct err *err)
@@ -142,28 +170,32 @@ static int check_drives_lack_key(struct store *store, struct err *err)
     for (size_t i = 0; i < count; i++) {
         newest = strcmp(keys[i].name, MASTER_S3) == 0 ? &keys[i] : newest;
     }
-    if (newest != NULL && lost_files_have_root_key(store, newest->wrapped)) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "the drives still have the root key; start this server "
-                     "without --master-key none to get it back");
+    if (newest != NULL) {
+        rc = check_drives_lack(store, newest->wrapped, err);
     }
     free(keys);
     return rc;
 }
 
+/* The key protects  The drives have it  Result
+ * nothing           either              it is replaced, as by any rotation
+ * something         yes                 refused, even with accept-loss
+ * something         no                  it is replaced only with accept-loss
+ */
 static int replace_lost_root(struct request *r, const struct command_actor *by,
                              struct err *err)
 {
     struct buf loss = {0};
+    struct err why = {{0}};
     int rc = root_may_replace_lost(r->store, err);
+    int refusal = rc == 0 ? check_drives_lack_key(r->store, &why) : 0;
 
-    if (rc == 0) {
-        rc = check_drives_lack_key(r->store, err);
-    }
-    if (rc == 0 && !admin_param_is_true(r, "accept-loss")) {
+    if (rc == 0 && (refusal != 0 || !admin_param_is_true(r, "accept-loss"))) {
         rc = root_loss_describe(r->store, &loss, err);
     }
-    if (rc == 0 && loss.len > 0) {
+    if (rc == 0 && loss.len > 0 && refusal != 0) {
+        rc = err_set(err, refusal, "%s", why.text);
+    } else if (rc == 0 && loss.len > 0) {
         rc = err_set(err, ERR_PRECONDITION,
                      "without the lost root key, these stay unreadable (%s). "
                      "Restore that key, or use --accept-loss",

@@ -35,11 +35,12 @@ def alarms(s):
     return {a["name"]: a["says"] for a in json.loads(s.cli("status", "--json").stdout)["alarms"]}
 
 
-def start_without_key(s):
+def start_without_key(s, keeps_shares=False):
     s.stop()
     lost = s.key_file.read_text()
     s.key_file.unlink()
-    lose_key_shares(s)
+    if not keeps_shares:
+        lose_key_shares(s)
     s.flags += ["--master-key", "none"]
     s.start()
     del s.flags[-2:]
@@ -107,7 +108,8 @@ def test_a_file_with_a_key_that_is_needed_is_not_to_be_removed(store, tmp_path):
 
 def test_a_store_without_encrypted_data_gets_a_new_key_and_backups(store, tmp_path):
     s = store(encrypted=False)
-    start_without_key(s)
+    eventually(lambda: s.cli("catalogue", "rehearse", check=False).returncode == 0)
+    start_without_key(s, keeps_shares=True)
     backup = ["catalogue", "backup", "--data", s.data, "--output", str(tmp_path / "backup")]
     assert "godwit kms root rotate" in run_godwit(*backup).stderr
     eventually(lambda: "No server has the root key" in alarms(s).get("root-key-none", ""))
