@@ -78,6 +78,7 @@ struct round {
     bool has_links;
     struct meta *part;
     struct policy_walk walk;
+    uint64_t pauses; /* job_pauses when it began */
     uint64_t now_ms; /* its own time, by which it judges what is due */
     bool fresh;      /* no key has a time by other rules */
     bool may_keep;   /* versions may be on hold, or retained */
@@ -94,11 +95,14 @@ struct round {
     bool failed; /* some of it could not be judged */
 };
 
+/* A pause waits in the callback. Meanwhile tags and newer versions may change,
+ * which the catalogue does not check again, so the step must be repeated. */
 static bool is_to_stop(void *arg)
 {
     const struct round *r = arg;
 
-    return r->w->stopping(r->w->arg, r->bucket);
+    return r->w->stopping(r->w->arg, r->bucket) ||
+           job_pauses(r->step->job) != r->pauses;
 }
 
 static bool may_expire(const struct round *r)
@@ -522,6 +526,7 @@ static int take_step(struct walk_step *s,
 
     r->w = s->arg;
     r->step = s;
+    r->pauses = job_pauses(s->job);
     r->bucket = s->bucket;
     r->by = expiry_of(r->w, s->bucket);
     r->has_links = s3_replication_read(link->value, link->len, &r->links);

@@ -33,6 +33,7 @@ struct job {
     pthread_mutex_t mutex; /* guards all below */
     pthread_cond_t cond;
     bool stopping, woken, paused;
+    uint64_t pauses;          /* changes of @paused */
     struct s3_client *client; /* job_use_client */
     struct job_progress progress;
     uint64_t began_ms; /* the task */
@@ -88,6 +89,16 @@ bool job_is_woken(struct job *j)
     is_woken = j->woken;
     pthread_mutex_unlock(&j->mutex);
     return is_woken;
+}
+
+uint64_t job_pauses(struct job *j)
+{
+    uint64_t pauses;
+
+    pthread_mutex_lock(&j->mutex);
+    pauses = j->pauses;
+    pthread_mutex_unlock(&j->mutex);
+    return pauses;
 }
 
 bool job_is_due(struct job *j, uint64_t at_ms)
@@ -331,6 +342,7 @@ void job_pause(struct job *j, bool paused)
 {
     CHECK(!j->kind->always);
     pthread_mutex_lock(&j->mutex);
+    j->pauses += j->paused != paused;
     j->paused = paused;
     wake(j);
     pthread_mutex_unlock(&j->mutex);

@@ -122,6 +122,8 @@ bool job_is_requested(struct job *job);
 bool job_is_due(struct job *job, uint64_t at_ms);
 /* Returns true if another round was asked for since this one began. */
 bool job_is_woken(struct job *job);
+/* Returns a number that changes whenever the job is paused or resumed. */
+uint64_t job_pauses(struct job *job);
 /* Returns false if the job is being stopped, so the round must end. */
 bool job_goes_on(struct job *job);
 /* Sleeps for @ms or until the job is stopped. Returns false if the job is being

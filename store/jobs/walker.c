@@ -461,6 +461,7 @@ static void take_turn(const struct walker *w, struct walk *k)
     struct meta_bucket b = {0};
     struct err err = {{0}};
     uint64_t tag;
+    uint64_t pauses = job_pauses(w->o.job);
     int rc = plan_again(w, k, &b, &tag, &err);
     /* Only this look ends a walk. From a step, ERR_NO_BUCKET is a failure. */
     bool is_needless = rc == ERR_NO_BUCKET || (rc == 0 && tag == 0);
@@ -472,7 +473,8 @@ static void take_turn(const struct walker *w, struct walk *k)
     meta_bucket_free(&b);
     if (is_needless) {
         give_up(w, k);
-    } else if (rc != 0 && goes_on(w) && !has_other_rules(w, k)) {
+    } else if (rc != 0 && goes_on(w) && !has_other_rules(w, k) &&
+               job_pauses(w->o.job) == pauses) { /* a pause may end a step */
         log_errf(LOG_WARN, job_kind(w->o.job)->name, "%s: %s", k->bucket,
                  err.text[0] != '\0' ? err.text : err_text(rc));
         rest(w, k, k->fails++);

@@ -54,6 +54,9 @@ struct world {
     /* From the next look at the rules to that after it the catalogue is this:
      * it has no such bucket. */
     struct meta *instead;
+    /* Unless it is NULL, it is called once, after a version was judged. */
+    void (*after_look)(struct world *w);
+    uint64_t looked_before; /* the value of @looked that does not count yet */
 };
 
 /* ---- time ---- */
@@ -271,6 +274,10 @@ static bool stops(void *arg, const struct meta_bucket *bucket)
     if (w->instead != NULL) {
         w->g.meta = w->instead;
         w->instead = NULL;
+    }
+    if (w->after_look != NULL && metric_value(w->looked) > w->looked_before) {
+        w->after_look(w);
+        w->after_look = NULL;
     }
     some_things(w);
     walking->has_left = walking->has_left || (!w->calm && draw(w, 30) == 0);

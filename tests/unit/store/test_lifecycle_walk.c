@@ -317,6 +317,48 @@ static void what_is_due_waits_for_no_backlog_of_changes(void **state)
     world_free(&w);
 }
 
+static void untag_during_a_pause(struct world *w)
+{
+    struct buf b = {0};
+
+    job_pause(w->job, true);
+    COMMAND(&b, OBJECT_TAGS, .bucket = bytes_of("b"), .key = bytes_of("k"));
+    command_add_more(&b, 0, &(struct command_more){.tags = bytes_of("t=2")});
+    propose(w, &b);
+    job_pause(w->job, false);
+}
+
+/* An operator pauses the job in order to save objects from a rule. */
+static void what_was_judged_before_a_pause_is_judged_again(void **state)
+{
+    static const char rules[] =
+        "<LifecycleConfiguration><Rule><Status>Enabled</Status>"
+        "<Filter><Tag><Key>t</Key><Value>1</Value></Tag></Filter>"
+        "<Expiration><Days>1</Days></Expiration></Rule>"
+        "</LifecycleConfiguration>";
+    const struct meta_content none = {.size_bytes = 0};
+    struct buf b = {0};
+    struct world w;
+
+    (void)state;
+    world_new(&w, 1, 1);
+    w.calm = true;
+    config(&w, META_CONFIG_LIFECYCLE, rules, strlen(rules));
+    COMMAND(&b, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .content = command_content(&none), .etag = bytes_of("e"),
+            .time_ms = w.now_ms);
+    command_add_more(&b, 0, &(struct command_more){.tags = bytes_of("t=1")});
+    propose(&w, &b);
+    pass_time(&w, 3 * DAY);
+    w.looked_before = metric_value(w.looked);
+    w.after_look = untag_during_a_pause;
+    walk(&w); /* The pause wakes the job, which ends this round. */
+    assert_null(w.after_look);
+    assert_int_equal(walk(&w), 0);
+    assert_true(has_key(&w, "k"));
+    world_free(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -327,6 +369,7 @@ int main(void)
         cmocka_unit_test(
             a_new_rule_outlasts_its_leaders_and_holds_up_no_upload),
         cmocka_unit_test(what_is_due_waits_for_no_backlog_of_changes),
+        cmocka_unit_test(what_was_judged_before_a_pause_is_judged_again),
     };
 
     clock_use(&no_rest);
