@@ -97,11 +97,11 @@ int lost_files_credentials(struct store *store, struct err *err)
 {
     const char *data = store->options->data;
     struct root_keys keys = {.count = 0};
+    const char *said = getenv("GODWIT_ACCESS_KEY_ID");
     struct buf files = {0};
     int rc = 0;
 
-    if (getenv("GODWIT_ACCESS_KEY_ID") == NULL &&
-        !fs_has(data, "credentials")) {
+    if ((said == NULL || *said == '\0') && !fs_has(data, "credentials")) {
         if (!root_source_is_none(store)) {
             root_source_read(store, &keys, NULL);
         }

@@ -25,10 +25,14 @@ def store(tmp_path_factory):
     s.close()
 
 
-def test_lost_credentials_come_back(store):
+@pytest.mark.parametrize("env", [{}, {"GODWIT_ACCESS_KEY_ID": "", "GODWIT_SECRET_ACCESS_KEY": ""}],
+                         ids=["no variables", "empty variables"])
+def test_lost_credentials_come_back(store, env):
     keys = store.credentials
     os.unlink(store.credentials_path)
-    assert_has(store.start(), store.bodies)
+    store.env = env
+    store.start().env = {}
+    assert_has(store, store.bodies)
     assert store.stop() == 0 and store.credentials == keys
 
 
