@@ -71,6 +71,18 @@ void marks_free(struct marks *m)
     *m = (struct marks){0};
 }
 
+int marks_compare(struct marks *marks, struct meta *meta, struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < marks->count && rc == 0; i++) {
+        bool passed = false;
+        rc = meta_point_passed(meta, &marks->items[i].point, &passed, err);
+        marks->items[i].lacking = !passed;
+    }
+    return rc;
+}
+
 static bool is_same(const struct meta_point *a, const struct meta_point *b)
 {
     return a->partition == b->partition && a->timeline == b->timeline &&

@@ -22,7 +22,7 @@
  * lacks, and one of an earlier era until a restore is accepted. A drive that
  * has shards but no valid note keeps its orphans until an operator frees them.
  *
- * Pure functions. Threads: any.
+ * Pure functions, except for marks_compare. Threads: any.
  */
 #ifndef GODWIT_STORE_MARKS_H
 #define GODWIT_STORE_MARKS_H
@@ -34,6 +34,8 @@
 #include "meta/tables/history/meta_timeline.h"
 
 struct buf;
+struct err;
+struct meta;
 struct meta_witness;
 struct object_orphans;
 
@@ -66,6 +68,8 @@ struct marks {
 void marks_decode(const struct buf *note, bool was_empty, struct marks *out);
 void marks_encode(const struct marks *m, struct buf *out);
 void marks_free(struct marks *m);
+/* Asks the catalogue which of the points it lacks. */
+int marks_compare(struct marks *marks, struct meta *meta, struct err *err);
 
 /* Replaces the points that the catalogue has passed by the @count points of
  * @now. While a restore @may_be_undone, each partition's first point of an

@@ -9,9 +9,12 @@
 #include "meta/damage/meta_damage.h"
 #include "meta/db/stage.h"
 #include "meta/meta.h"
+#include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/command_bundle.h"
+#include "object/drives.h"
 #include "object/object_gc.h"
 #include "store/open/folders.h"
+#include "store/open/marks.h"
 #include "store/open/open.h"
 #include "store/open/owner.h"
 #include "store/open/stopped.h"
@@ -196,6 +199,42 @@ static int open_store(struct verify *v, struct err *err)
     return store_open_stopped(store, err);
 }
 
+/* An old copy of the catalogue is sound in itself, and so are its objects. A
+ * member gets the missing changes from the others, so there it is no defect. */
+static int verify_history(struct verify *v, struct err *err)
+{
+    struct store *store = v->store;
+    struct meta_point now[META_PARTITIONS_MAX];
+    unsigned partitions = meta_partitions(store->meta);
+    bool is_old = false;
+    int rc = 0;
+
+    if (store_is_member(store->options)) {
+        return 0;
+    }
+    for (unsigned i = 0; i < partitions; i++) {
+        now[i] = meta_point_now(store->meta, i);
+    }
+    for (size_t i = 0; i < drives_count(store->drives) && rc == 0; i++) {
+        struct shard_note note;
+        struct buf bytes = {0};
+        struct marks marks;
+        drives_note(store->drives, i, &note, &bytes);
+        marks_decode(&bytes, true, &marks);
+        rc = marks_compare(&marks, store->meta, err);
+        is_old |= rc == 0 && marks_show_rollback(&marks, now, partitions);
+        marks_free(&marks);
+        buf_free(&bytes);
+    }
+    if (is_old) {
+        report_text(v,
+                    "it lacks changes that the drives have seen; see the "
+                    "alarm catalogue-rolled-back in the manual");
+        v->defects++;
+    }
+    return rc;
+}
+
 int store_verify(const struct server_options *options, bool repair,
                  void (*report)(void *arg, const char *line), void *arg,
                  uint64_t *defects, struct err *err)
@@ -216,6 +255,7 @@ int store_verify(const struct server_options *options, bool repair,
         v.defects += meta_verify(store->meta, report_text, &v);
         stage_begin("checking the shards");
         rc = meta_each_manifest(store->meta, verify_manifest, &v, err);
+        rc = rc == 0 ? verify_history(&v, err) : rc;
     }
     stage_end();
     *defects = v.defects;

@@ -85,18 +85,6 @@ void witness_free(struct witness *w)
 
 /* ---- the marks of one drive ---- */
 
-static int compare(struct meta *meta, struct marks *marks, struct err *err)
-{
-    int rc = 0;
-
-    for (size_t i = 0; i < marks->count && rc == 0; i++) {
-        bool passed = false;
-        rc = meta_point_passed(meta, &marks->items[i].point, &passed, err);
-        marks->items[i].lacking = !passed;
-    }
-    return rc;
-}
-
 /* Reads the marks of drive @i, unless they are known. */
 static int read_marks(struct witness *w, size_t i, struct err *err)
 {
@@ -113,7 +101,7 @@ static int read_marks(struct witness *w, size_t i, struct err *err)
     if (works && d->attachment == 0) {
         standing_meet_drive();
         marks_decode(&bytes, note.was_empty, &d->marks);
-        rc = compare(w->store->meta, &d->marks, err);
+        rc = marks_compare(&d->marks, w->store->meta, err);
         if (rc == 0 && bytes.len == 0) {
             rc = meta_runs_forgotten(w->store->meta, &d->marks.forgotten, err);
         }

@@ -57,6 +57,8 @@ def test_a_rolled_back_catalogue_is_read_only_until_the_new_one_is_back(
     store.stop()
     shutil.move(store.meta, tmp + "/new")
     shutil.move(tmp + "/old", store.meta)
+    verified = store.verify(check=False)
+    assert verified.returncode == 1 and b"catalogue-rolled-back" in verified.stdout
     for kill in (True, False):
         store.start()
         let_jobs_run(store)
