@@ -67,36 +67,50 @@ static int find_mount(const char *path, void *state, struct buf *out,
     return 0;
 }
 
+static void add_line(struct buf *text, const char *mount)
+{
+    char *line = NULL;
+
+    if (!any_line(text, is_same, mount, &line)) {
+        text->len--; /* its end */
+        buf_printf(text, "%s\n", mount);
+        buf_char(text, '\0');
+    }
+    free(line);
+}
+
 int mounts_note(const char *data, const char *const *drives, size_t count,
                 struct err *err)
 {
     char *own = fs_mount_point(data), *path = file_of(data);
     struct buf text = {0};
-    bool more = false;
+    bool own_has_drive = false;
     int rc = load(data, &text, err);
+    size_t len_before = text.len;
 
     for (size_t i = 0; i < count && rc == 0; i++) {
         struct buf found = {0};
-        char *mount, *line = NULL;
+        const char *mount;
         patience_call(drives[i], find_mount, NULL, 0, &found, NULL);
-        mount = (char *)found.data;
-        if (mount != NULL && (own == NULL || strcmp(mount, own) != 0) &&
-            !any_line(&text, is_same, mount, &line)) {
-            text.len--; /* its end */
-            buf_printf(&text, "%s\n", mount);
-            buf_char(&text, '\0');
-            more = true;
+        mount = found.len > 0 ? (const char *)found.data : NULL;
+        if (mount != NULL && own != NULL && strcmp(mount, own) == 0) {
+            own_has_drive = true;
+        } else if (mount != NULL) {
+            add_line(&text, mount);
         }
-        free(line);
         buf_free(&found);
     }
-    if (more) {
+    /* Drives on other disks bring DATA back, and this file with it. */
+    if (own_has_drive && text.data[0] != '\0' && strcmp(own, "/") != 0) {
+        add_line(&text, own);
+    }
+    if (text.len > len_before) {
         rc = fs_write(path, text.data, text.len - 1, 0600, err);
     }
     buf_free(&text);
     free(own);
     free(path);
-    return rc;
+    return err_is_no_room(rc) ? 0 : rc; /* a full disk can still be read */
 }
 
 /* Is @folder below @line, where nothing is mounted? */

@@ -1,11 +1,11 @@
 /* mounts.h: detects drives whose disk is not mounted.
  *
  * DATA/mounts lists the mount points of the store's drives, one per line,
- * except the mount point of DATA itself. If nothing is mounted at a listed
- * point, an empty folder below it is not initialised as a new drive, because
- * the shards rebuilt there would fill the wrong disk. An operator who does want
- * a drive in that folder removes the line. That also works while the server
- * runs.
+ * unless they are all on the disk of DATA itself. If nothing is mounted at a
+ * listed point, an empty folder below it is not initialised as a new drive,
+ * because the shards rebuilt there would fill the wrong disk. An operator who
+ * does want a drive in that folder removes the line. That also works while the
+ * server runs.
  *
  * Threads: any for mounts_judge; one at a time for mounts_note.
  */

@@ -19,6 +19,7 @@
 #include "store/jobs/jobs.h"
 #include "store/mirror/mirror.h"
 #include "store/open/marks.h"
+#include "store/open/mounts.h"
 #include "store/store.h"
 #include "store/witness/doubt_alarms.h"
 #include "store/witness/standing.h"
@@ -99,6 +100,8 @@ static int read_marks(struct witness *w, size_t i, struct err *err)
         *d = (struct seen_drive){0};
     }
     if (works && d->attachment == 0) {
+        const char *path = drives_path(w->store->drives, i);
+        mounts_note(w->store->options->data, &path, 1, NULL);
         standing_meet_drive();
         marks_decode(&bytes, note.was_empty, &d->marks);
         rc = marks_compare(&d->marks, w->store->meta, err);

@@ -13,8 +13,8 @@ import pytest
 from rig import small_disk
 from rig.server import free_port
 from rig.storage.damaged_drain import assert_damaged_drive_drains
-from rig.storage.mirrored import Mirrored
-from rig.storage.mistakes import assert_has, fill, status
+from rig.storage.mirrored import Mirrored, await_one_base
+from rig.storage.mistakes import assert_has, fill, frozen, status
 from rig.util import MIB, eventually
 
 make_disk = small_disk.make_disk  # a fixture
@@ -93,6 +93,29 @@ def test_nothing_is_created_below_a_mount_point_whose_disk_is_away(s, mount, clu
     assert os.listdir(point) == []
     os.unlink(f"{s.data}/mounts")  # the operator does want a drive there
     eventually(lambda: os.listdir(point) == ["godwit"])
+
+
+def test_no_drive_is_made_in_place_of_the_disk_that_also_had_the_data_folder(s, mount):
+    point = s.drives[0]
+    s.data, s.drives[0] = f"{point}/data", f"{point}/drive"
+    del s.drives[3]
+    for folder in point, *s.drives[1:]:
+        mount(folder, "-t", "tmpfs", "-o", "size=80m", "none")
+    await_one_base(s.start())
+    s.stop()
+    assert succeeds("umount", point)
+    assert "nothing is mounted" in first_drive(s.start()).get("reason", "")
+    assert not os.path.exists(s.drives[0])
+
+
+def test_a_disk_that_was_first_mounted_under_the_running_server_is_missed(s, mount):
+    with frozen(s.start()):
+        new_disk(mount, s.drives[0])
+    eventually(lambda: os.path.exists(f"{s.drives[0]}/home"))
+    s.stop()
+    assert succeeds("umount", s.drives[0])
+    shutil.rmtree(s.drives[0])
+    assert "nothing is mounted" in first_drive(s.start()).get("reason", "")
 
 
 @both
