@@ -128,16 +128,39 @@ static int visit_drive(const char *dir, void *state, struct buf *out,
     return rc;
 }
 
-int standing_visit_drives(struct store *store, bool adopt, struct err *err)
+static int visit(struct store *store, size_t i, bool adopt, struct err *err)
 {
     struct visitor v = {.adopts = adopt};
-    int rc = 0;
 
     snprintf(v.data, sizeof v.data, "%s", store->options->data);
+    return patience_call(drives_path(store->drives, i), visit_drive, &v,
+                         sizeof v, NULL, err);
+}
+
+bool standing_release_live_drives(struct store *store)
+{
+    bool found = false;
+
+    for (size_t i = 0; standing_is_drill() && i < drives_count(store->drives);
+         i++) {
+        struct err why = {{0}};
+        if (drives_works(store->drives, i) &&
+            visit(store, i, false, &why) == ERR_PRECONDITION) {
+            drives_release(store->drives, i);
+            log_errf(LOG_ERROR, "a drive is not used", "%s", why.text);
+            found = true;
+        }
+    }
+    return found;
+}
+
+int standing_visit_drives(struct store *store, bool adopt, struct err *err)
+{
+    int rc = 0;
+
     for (size_t i = 0; i < drives_count(store->drives); i++) {
         if ((adopt || rc == 0) && drives_works(store->drives, i)) {
-            rc = patience_call(drives_path(store->drives, i), visit_drive, &v,
-                               sizeof v, NULL, err);
+            rc = visit(store, i, adopt, err);
         }
     }
     return rc;

@@ -42,6 +42,9 @@ void standing_meet_drive(void);
  * Without, it fails if one serves another data folder, and is not a copy. */
 int standing_visit_drives(struct store *store, bool adopt, struct err *err);
 
+/* In a drill, lets go of each drive of the live store that has arrived since
+ * the start, and returns true if there was one. */
+bool standing_release_live_drives(struct store *store);
 /* Reads this server's copy of the catalogue. */
 int standing_get(struct store *store, enum standing *out, struct err *err);
 /* Makes the store a drill, or with STANDING_LIVE ends the doubt about its

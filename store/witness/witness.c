@@ -276,6 +276,7 @@ static void begin_timeline(struct witness *w)
 /* Lock held. */
 static void update(struct witness *w)
 {
+    standing_release_live_drives(w->store); /* before they get marks */
     if (!atomic_load(&w->rolled_back)) {
         begin_timeline(w);
         atomic_store(&w->recorded,
@@ -355,7 +356,8 @@ static bool permits(struct witness *w, struct meta_doubts *doubts,
     } else if (rc == 0 && meta_damaged(w->store->meta)) {
         rc =
             err_set(why, ERR_UNAVAILABLE, "this server's catalogue is damaged");
-    } else if (rc == 0 && !recorded) {
+    } else if (rc == 0 &&
+               (!recorded || standing_release_live_drives(w->store))) {
         rc = err_set(why, ERR_UNAVAILABLE,
                      "the drives have not been compared with the catalogue");
     }

@@ -322,6 +322,11 @@ def test_a_drill_is_refused_on_the_drives_of_its_original(s, tmp):
         drill.more.append("--accept-new-drives")
         drill.start().cli(*resume)
         assert status(drill)["standing"] == "drill"
+        with frozen(drill):  # as if the wrong disk were mounted
+            os.rename(copies[0], tmp + "/copy")
+            os.symlink(s.drives[0], copies[0])
+        eventually(lambda: "the live store's own drive" in drill.log(), timeout=60)
+        eventually(lambda: status(drill)["drives"][0]["state"] == "failed")
         drill.stop()
         drill.drives = s.drives
         with pytest.raises(AssertionError, match="the live store's own drive"):
