@@ -74,6 +74,7 @@ export const CHANGES = {
   REMOTE_IDENTITY: "Accepted the store at a remote's address",
   REMOTE_PUT: "Saved a remote",
   REMOTE_REMOVE: "Removed a remote",
+  RESTRICTION_KEPT: "Kept a restriction in a restore",
   ROOT_KEY: "Set the root key",
   SERVER_JOIN: "Added a server",
   SERVER_REMOVE: "Removed a server",

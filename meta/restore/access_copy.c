@@ -1,10 +1,13 @@
 #include "meta/restore/access_copy.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/array.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "meta/apply/apply_step.h"
 #include "meta/db/meta_era.h"
 #include "meta/meta_groups.h"
@@ -106,6 +109,7 @@ void access_copy_free(struct access_copy *copy)
     site_items_free(&copy->stored);
     site_items_free(&copy->devices);
     site_items_free(&copy->revoked_devices);
+    edits_free(&copy->edits);
     free(copy->masters);
 }
 
@@ -133,6 +137,7 @@ static void add_copy(struct survivors *r, const char *dir, bool is_in_use,
     copy.dir = dir;
     copy.is_in_use = is_in_use;
     copy.descends = descends(s, made);
+    edits_read(&copy.edits, 0, &s->db, made, r->rebuild->made_ms);
     r->copies = array_grow(r->copies, r->count, sizeof copy);
     r->copies[r->count++] = copy;
 }
@@ -184,8 +189,41 @@ bool survivors_is_latest(const struct survivors *r,
 {
     const struct access_copy *heir = survivors_heir(r);
 
-    return copy == heir ||
-           (heir != NULL && copy->descends && access_copy_is_newer(copy, heir));
+    return copy->descends &&
+           (heir == NULL || copy == heir || access_copy_is_newer(copy, heir));
+}
+
+bool survivors_is_branch(const struct survivors *r,
+                         const struct access_copy *copy)
+{
+    const struct access_copy *heir = survivors_heir(r);
+
+    return !copy->descends &&
+           (heir == NULL || access_copy_is_newer(copy, heir));
+}
+
+/* Returns true if @copy would have @enrolment, had that not ended. */
+static bool is_witness(const struct survivors *r,
+                       const struct access_copy *copy, const char *enrolment)
+{
+    const char *name = strchr(enrolment, '\n') + 1;
+
+    return survivors_is_latest(r, copy) ||
+           (survivors_is_branch(r, copy) &&
+            edits_may_have(&copy->edits, EDIT_DEVICE_END, name));
+}
+
+bool survivors_end_device(const struct survivors *r, const char *enrolment)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        const struct access_copy *copy = &r->copies[i];
+        if (site_find(&copy->revoked_devices, enrolment) != NULL ||
+            (is_witness(r, copy, enrolment) &&
+             site_find(&copy->devices, enrolment) == NULL)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* A revival outdates a fact by the least step, and a change has its own time.
@@ -223,15 +261,9 @@ static bool was_undone(const struct survivors *r,
 
 void survivors_discount_revivals(struct survivors *r)
 {
-    bool has_heir;
-
-    for (size_t i = 0; i < r->count; i++) {
-        r->copies[i].is_tentative |= was_undone(r, &r->copies[i]);
-    }
-    has_heir = survivors_heir(r) != NULL;
     for (size_t i = 0; i < r->count; i++) {
         struct access_copy *copy = &r->copies[i];
-        copy->is_tentative = copy->is_tentative && has_heir;
+        copy->is_tentative |= was_undone(r, copy);
         for (size_t n = 0; n < copy->present.count && copy->is_tentative; n++) {
             if (is_of_revival(r, &copy->present.list[n])) {
                 copy->present.list[n].stamp = 0;
@@ -255,4 +287,33 @@ void survivors_note_revival(const struct survivors *r,
         revocation_make(name.text, revocation_stamp(fact) + 1,
                         !r->rebuild->revives_users, facts);
     }
+}
+
+/* A restore cannot keep a rotation, because it may lack the later key. Log
+ * indexes grow across restores, so a higher one is a later rotation. */
+int survivors_keep_root_retired(const struct survivors *r,
+                                const struct access_copy *base,
+                                struct meta_db *db, struct buf *report,
+                                struct err *err)
+{
+    uint64_t retired_ms = base->retired_ms;
+
+    for (size_t i = 0; i < r->count; i++) {
+        const struct access_copy *copy = &r->copies[i];
+        if (copy->rotation_entry > base->rotation_entry) {
+            retired_ms = larger_u64(retired_ms, copy->rotation_ms);
+        } else if (copy->rotation_entry == base->rotation_entry) {
+            retired_ms = larger_u64(retired_ms, copy->retired_ms);
+        }
+    }
+    if (retired_ms == 0) {
+        return 0;
+    }
+    buf_str(report,
+            "This brings back a root key that was replaced, and new backups "
+            "will be encrypted with it. After you resume, run godwit kms root "
+            "rotate again.\n");
+    /* A time in the future would end new sessions too. */
+    return meta_retired_write(db, smaller_u64(retired_ms, clock_real_ms()),
+                              err);
 }

@@ -19,9 +19,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "meta/restore/edits.h"
 #include "meta/tables/replication/meta_site.h"
 
+struct buf;
 struct err;
+struct meta_db;
 struct meta_master_key;
 struct meta_rebuild;
 struct survivor;
@@ -35,6 +38,7 @@ struct access_copy {
     bool is_tentative;
     struct site_items present, stored;
     struct site_items devices, revoked_devices; /* named "NUMBER\nNAME" */
+    struct edits edits; /* of a survivor, since the new catalogue */
     /* Its last rotation of the root key, and meta_retired.h; 0 if none. */
     uint64_t rotation_entry, rotation_ms, retired_ms;
     bool encrypts; /* its secrets, with these master keys: */
@@ -60,7 +64,7 @@ bool access_copy_is_newer(const struct access_copy *a,
  * keeps @dir. */
 void survivors_add(struct survivors *r, const char *dir, bool is_in_use);
 /* Call this after the last survivors_add. Tentative copies lose the facts that
- * their restores have made, or count as accepted if no other copy descends. */
+ * their restores have made. */
 void survivors_discount_revivals(struct survivors *r);
 /* Appends the fact for the new catalogue, which is @base, if it needs one. */
 void survivors_note_revival(const struct survivors *r,
@@ -69,8 +73,21 @@ void survivors_note_revival(const struct survivors *r,
 /* Returns the newest copy that descends from the new catalogue and is not
  * tentative, or NULL. */
 const struct access_copy *survivors_heir(const struct survivors *r);
-/* Returns true for the heir, and for a tentative copy that has followed it. */
+/* Returns true for the heir, and for a tentative copy that descends and is not
+ * older than an heir. */
 bool survivors_is_latest(const struct survivors *r,
                          const struct access_copy *copy);
+/* Returns true for a copy of another history whose edits the heir lacks. */
+bool survivors_is_branch(const struct survivors *r,
+                         const struct access_copy *copy);
+/* Returns true if a copy shows that @enrolment, the name of an item among the
+ * devices of the new catalogue, has ended. */
+bool survivors_end_device(const struct survivors *r, const char *enrolment);
+/* If a copy has replaced the root key of @base, which is @db, this keeps the
+ * sessions from before that ended, and appends a line to @report. */
+int survivors_keep_root_retired(const struct survivors *r,
+                                const struct access_copy *base,
+                                struct meta_db *db, struct buf *report,
+                                struct err *err);
 
 #endif

@@ -2,7 +2,9 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -138,4 +140,99 @@ int meta_find_aside(const char *dir, char **aside, struct err *err)
     }
     names_free(found.paths, found.count);
     return rc;
+}
+
+/* ---- renaming ---- */
+
+static char *aside_name(const char *dir)
+{
+    uint64_t ms = clock_real_ms();
+    char *name = mem_printf("%s.aside-%llu", dir, (unsigned long long)ms);
+
+    while (access(name, F_OK) == 0) {
+        free(name);
+        name = mem_printf("%s.aside-%llu", dir, (unsigned long long)++ms);
+    }
+    return name;
+}
+
+/* Not "@dir/..", which leads elsewhere if @dir is a link. */
+static int sync_parent(const char *dir, struct err *err)
+{
+    char *parent = mem_strdup(dir);
+    int rc = fs_sync_dir(dirname(parent), err);
+
+    free(parent);
+    return rc;
+}
+
+int meta_aside_check_movable(const char *dir, struct err *err)
+{
+    struct statx st;
+
+    if (statx(AT_FDCWD, dir, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &st) == 0 &&
+        (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "%s: is a mount point, which cannot be set "
+                       "aside: first move its files into a plain folder of "
+                       "that name",
+                       dir);
+    }
+    return 0;
+}
+
+int meta_aside_move(const char *from, const char *dir, char **aside,
+                    struct err *err)
+{
+    char *to = aside_name(dir);
+
+    if (rename(from, to) != 0) {
+        int rc = err_errno(err, "%s: rename", from);
+        free(to);
+        return rc;
+    }
+    *aside = to;
+    return sync_parent(to, err);
+}
+
+/* For a file system that cannot exchange two names, such as NFS. If the second
+ * step fails, the first is undone, or the server would have no catalogue. */
+static int replace_in_two_steps(const char *made, const char *dir, char **aside,
+                                struct err *err)
+{
+    char *to = aside_name(dir);
+    int rc;
+
+    if (rename(dir, to) != 0) {
+        rc = err_errno(err, "%s: rename", dir);
+        free(to);
+        return rc;
+    }
+    if (rename(made, dir) == 0) {
+        *aside = to;
+        return sync_parent(dir, err);
+    }
+    rc = err_errno(err, "%s: rename", made);
+    if (rename(to, dir) != 0) {
+        err_wrap(err, rc, "the previous catalogue is now in %s", to);
+    }
+    sync_parent(dir, NULL);
+    free(to);
+    return rc;
+}
+
+int meta_aside_exchange(const char *made, const char *dir, char **aside,
+                        struct err *err)
+{
+    if (fs_lacks(dir)) {
+        return rename(made, dir) == 0 ? sync_parent(dir, err)
+                                      : err_errno(err, "%s: rename", made);
+    }
+    if (fs_exchange(made, dir) == 0) {
+        return meta_aside_move(made, dir, aside, err);
+    }
+    if (errno != EINVAL && errno != ENOSYS) {
+        return err_errno(err, "%s: rename", made);
+    }
+    return replace_in_two_steps(made, dir, aside, err);
 }

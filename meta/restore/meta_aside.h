@@ -27,4 +27,15 @@ int meta_aside_remember_link(const char *dir, struct err *err);
  * targets can be put to another use. */
 void meta_aside_forget_links(const char *dir);
 
+/* Returns ERR_PRECONDITION if @dir is a mount point, which cannot be renamed.
+ */
+int meta_aside_check_movable(const char *dir, struct err *err);
+/* Renames @from to a new DIR.aside-N. The caller frees that path, *@aside. */
+int meta_aside_move(const char *from, const char *dir, char **aside,
+                    struct err *err);
+/* Puts @made in the place of @dir at once, so that no power cut leaves neither.
+ * If @dir existed, it is set aside as by meta_aside_move. */
+int meta_aside_exchange(const char *made, const char *dir, char **aside,
+                        struct err *err);
+
 #endif

@@ -1,13 +1,8 @@
 #include "meta/restore/meta_rebuild.h"
 
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -31,6 +26,7 @@
 #include "meta/raft/raft_snapshot.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/backup_root.h"
+#include "meta/restore/edits.h"
 #include "meta/restore/first_log.h"
 #include "meta/restore/going_back.h"
 #include "meta/restore/lost_revocations.h"
@@ -203,6 +199,7 @@ struct making {
     uint64_t next_changes[META_PARTITIONS_MAX];
     bool has_later, has_erasures; /* as in struct era_start */
     struct undone undone;
+    struct edits kept;
 };
 
 /* Also brings the database to the present format. */
@@ -251,6 +248,7 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
         .as_of_ms = m->as_of_ms[partition],
         .now_ms = clock_real_ms(),
         .undone = &m->undone,
+        .kept = &m->kept,
         .server = r->member ? r->server : 0,
         .recovered = !is_backup(r),
         .has_later = m->has_later,
@@ -282,59 +280,6 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
 
 /* ---- folders ---- */
 
-static char *aside_name(const char *dir)
-{
-    uint64_t ms = clock_real_ms();
-    char *name = mem_printf("%s.aside-%llu", dir, (unsigned long long)ms);
-
-    while (access(name, F_OK) == 0) {
-        free(name);
-        name = mem_printf("%s.aside-%llu", dir, (unsigned long long)++ms);
-    }
-    return name;
-}
-
-/* Not "@dir/..", which leads elsewhere if @dir is a link. */
-static int sync_parent(const char *dir, struct err *err)
-{
-    char *parent = mem_strdup(dir);
-    int rc = fs_sync_dir(dirname(parent), err);
-
-    free(parent);
-    return rc;
-}
-
-/* A mount point cannot be renamed. */
-static int check_movable(const char *dir, struct err *err)
-{
-    struct statx st;
-
-    if (statx(AT_FDCWD, dir, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &st) == 0 &&
-        (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0) {
-        return err_set(err, ERR_PRECONDITION,
-                       "%s: is a mount point, which cannot be set "
-                       "aside: first move its files into a plain folder of "
-                       "that name",
-                       dir);
-    }
-    return 0;
-}
-
-/* @from becomes @dir's .aside-N. */
-static int set_aside(const char *from, const char *dir, char **aside,
-                     struct err *err)
-{
-    char *to = aside_name(dir);
-
-    if (rename(from, to) != 0) {
-        int rc = err_errno(err, "%s: rename", from);
-        free(to);
-        return rc;
-    }
-    *aside = to;
-    return sync_parent(to, err);
-}
-
 /* Adds @s's erasures to those that wait in the folder above @dir. */
 static int keep_erasures(const char *dir, struct survey *s, struct err *err)
 {
@@ -362,7 +307,7 @@ int meta_set_aside(const char *dir, unsigned partitions, char **aside,
                    struct err *err)
 {
     struct survey s = {.partitions = partitions};
-    int rc = check_movable(dir, err);
+    int rc = meta_aside_check_movable(dir, err);
 
     if (rc != 0) {
         return rc;
@@ -378,7 +323,7 @@ int meta_set_aside(const char *dir, unsigned partitions, char **aside,
     if (rc == 0) {
         rc = meta_aside_remember_link(dir, err);
     }
-    return rc == 0 ? set_aside(dir, dir, aside, err) : rc;
+    return rc == 0 ? meta_aside_move(dir, dir, aside, err) : rc;
 }
 
 /* What a cut off run left stays, under another name. */
@@ -388,53 +333,10 @@ static int make_folder(const char *made, const char *dir, struct err *err)
     int rc = 0;
 
     if (!fs_lacks(made)) {
-        rc = set_aside(made, dir, &aside, err);
+        rc = meta_aside_move(made, dir, &aside, err);
         free(aside);
     }
     return rc == 0 ? fs_mkdirs(made, err) : rc;
-}
-
-/* For a file system that cannot exchange two names, such as NFS. If the second
- * step fails, the first is undone, or the server would have no catalogue. */
-static int replace_in_two_steps(const char *made, const char *dir, char **aside,
-                                struct err *err)
-{
-    char *to = aside_name(dir);
-    int rc;
-
-    if (rename(dir, to) != 0) {
-        rc = err_errno(err, "%s: rename", dir);
-        free(to);
-        return rc;
-    }
-    if (rename(made, dir) == 0) {
-        *aside = to;
-        return sync_parent(dir, err);
-    }
-    rc = err_errno(err, "%s: rename", made);
-    if (rename(to, dir) != 0) {
-        err_wrap(err, rc, "the previous catalogue is now in %s", to);
-    }
-    sync_parent(dir, NULL);
-    free(to);
-    return rc;
-}
-
-/* @made takes the place of @dir at once: no power cut leaves neither. */
-static int exchange(const char *made, const char *dir, char **aside,
-                    struct err *err)
-{
-    if (fs_lacks(dir)) {
-        return rename(made, dir) == 0 ? sync_parent(dir, err)
-                                      : err_errno(err, "%s: rename", made);
-    }
-    if (fs_exchange(made, dir) == 0) {
-        return set_aside(made, dir, aside, err);
-    }
-    if (errno != EINVAL && errno != ENOSYS) {
-        return err_errno(err, "%s: rename", made);
-    }
-    return replace_in_two_steps(made, dir, aside, err);
 }
 
 /* ---- all of it ---- */
@@ -767,7 +669,8 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
         m->has_later = g.kept.added > 0;
     }
     if (rc == 0) {
-        rc = revoked_carry(r, s->made, s->newest, &renames, &s->report, err);
+        rc = revoked_carry(r, s->made, s->newest, &renames, &m->kept,
+                           &s->report, err);
     }
     if (rc == 0) {
         rc = survey_all(s->newest != NULL ? &n->rebuild : r, s, err);
@@ -839,7 +742,7 @@ int meta_rebuild(struct meta_rebuild *r, struct err *err)
     r->log_unread = 0;
     r->behind = false;
     r->exists = !fs_lacks(db);
-    rc = r->dry_run ? 0 : check_movable(r->dir, err);
+    rc = r->dry_run ? 0 : meta_aside_check_movable(r->dir, err);
     rc = rc == 0 ? make_folder(m->dir, r->dir, err) : rc;
     if (rc == 0 && (rc = build(r, m, err)) != 0) {
         remove_made(m->dir, r->partitions);
@@ -848,10 +751,11 @@ int meta_rebuild(struct meta_rebuild *r, struct err *err)
         rc = meta_aside_remember_link(r->dir, err);
     }
     if (rc == 0) {
-        rc = exchange(m->dir, r->dir, &r->aside, err);
+        rc = meta_aside_exchange(m->dir, r->dir, &r->aside, err);
     }
     stage_end();
     undone_free(&m->undone);
+    edits_free(&m->kept);
     free(m->address);
     free(m->dir);
     free(m);

@@ -10,6 +10,7 @@
 #include "meta/apply/apply_step.h"
 #include "meta/db/meta_era.h"
 #include "meta/db/query.h"
+#include "meta/restore/edits.h"
 #include "meta/restore/undone.h"
 #include "meta/tables/history/command_doubt.h"
 #include "meta/tables/history/command_timeline.h"
@@ -124,12 +125,23 @@ static int renew_registry(struct meta_apply *a, const struct era_start *s,
             U64(META_FORMAT_REVOCATIONS)));
 }
 
+static int audit_append(struct meta_apply *a, const struct audit_entry *e,
+                        struct err *err)
+{
+    struct buf draft = {0}, command = {0};
+
+    command_audit_draft(&draft, e);
+    COMMAND(&command, AUDIT_APPEND,
+            .drafts = {.count = 1, .encoded = bytes_of_buf(&draft)});
+    buf_free(&draft);
+    return apply_next(a, &command, err);
+}
+
 static int audit_restore(struct meta_apply *a, const struct era_start *s,
                          struct err *err)
 {
     struct audit_entry e = {
         .kind = AUDIT_CHANGE, .time_ms = s->now_ms, .server = s->server};
-    struct buf draft = {0}, command = {0};
     char when[TEXT_TIME_MAX], detail[TEXT_TIME_MAX + 16];
     uint64_t last = 0;
     int rc = query_number(sql_open_once(a->db, err, counters[ERA_AUDIT].select),
@@ -149,11 +161,24 @@ static int audit_restore(struct meta_apply *a, const struct era_start *s,
     audit_set_text(&e, AUDIT_TEXT_OPERATION,
                    s->recovered ? AUDIT_RECOVER : AUDIT_RESTORE);
     audit_set_text(&e, AUDIT_TEXT_DETAIL, detail);
-    command_audit_draft(&draft, &e);
-    COMMAND(&command, AUDIT_APPEND,
-            .drafts = {.count = 1, .encoded = bytes_of_buf(&draft)});
-    buf_free(&draft);
-    return apply_next(a, &command, err);
+    return audit_append(a, &e, err);
+}
+
+/* The log has lost the changes themselves, and the restore of a later state
+ * will need to know of them (edits.h). */
+static int audit_kept(struct meta_apply *a, const struct era_start *s,
+                      struct err *err)
+{
+    struct audit_entry e = {
+        .kind = AUDIT_CHANGE, .time_ms = s->now_ms, .server = s->server};
+    int rc = 0;
+
+    audit_set_text(&e, AUDIT_TEXT_OPERATION, EDITS_KEPT);
+    for (size_t i = 0; i < s->kept->count && rc == 0; i++) {
+        audit_set_text(&e, AUDIT_TEXT_DETAIL, s->kept->subjects[i]);
+        rc = audit_append(a, &e, err);
+    }
+    return rc;
 }
 
 int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
@@ -187,6 +212,7 @@ int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
         rc = rc == 0 ? renew_registry(a, s, err) : rc;
         rc = rc == 0 ? undone_record(s->undone, a->db, s->now_ms, err) : rc;
         rc = rc == 0 ? audit_restore(a, s, err) : rc;
+        rc = rc == 0 ? audit_kept(a, s, err) : rc;
     }
     return rc == 0 ? meta_era_set(a->db->sqlite, era, err) : rc;
 }

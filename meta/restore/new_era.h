@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct edits;
 struct err;
 struct meta_apply;
 struct meta_db;
@@ -47,6 +48,7 @@ struct era_start {
     uint64_t as_of_ms; /* the database has the changes up to this time */
     uint64_t now_ms;
     const struct undone *undone;
+    const struct edits *kept; /* the later restrictions that stay */
     uint32_t server;
     bool recovered;
     bool has_later;    /* versions from after @as_of_ms were carried over */
@@ -55,7 +57,7 @@ struct era_start {
 };
 
 /* Begins the new era in the open transaction of @apply. The first partition
- * also pauses deletion, and gets an entry in its audit log. */
+ * also pauses deletion, and gets entries in its audit log. */
 int era_begin(struct meta_apply *apply, const struct era_start *start,
               struct err *err);
 

@@ -6,12 +6,10 @@
 #include <strings.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
 #include "base/names.h"
-#include "base/number.h"
 #include "base/text.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/values.h"
@@ -26,7 +24,6 @@
 #include "meta/restore/rights.h"
 #include "meta/restore/survivor.h"
 #include "meta/restore/withdrawn.h"
-#include "meta/tables/keys/meta_retired.h"
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/revocation.h"
 #include "policy/provider_narrow.h"
@@ -564,24 +561,43 @@ static struct command_bytes id_of(const struct site_item *item)
     return revocation_id(site_subject(item), site_text(item));
 }
 
-/* The ledger has the old name as revoked, which must not remove its holder.
- * Returns what @holder has become under another name, or NULL. */
-static const struct site_item *find_renamed(const struct carrying *c,
-                                            const struct site_item *holder)
+static const struct site_item *renamed_in(const struct access_copy *copy,
+                                          const struct site_item *holder)
 {
     const struct command_bytes id = id_of(holder);
 
-    if (id.len == 0 || !is_revoked(c, holder)) {
-        return NULL;
-    }
-    for (size_t i = 0; i < c->newest->present.count; i++) {
-        const struct site_item *later = &c->newest->present.list[i];
+    for (size_t i = 0; i < copy->present.count; i++) {
+        const struct site_item *later = &copy->present.list[i];
         if (bytes_same(id, id_of(later)) &&
             strcmp(later->name, holder->name) != 0) {
             return later;
         }
     }
     return NULL;
+}
+
+/* The ledger has the old name as revoked, which must not remove its holder.
+ * Returns what @holder has become under another name, or NULL. */
+static const struct site_item *find_renamed(const struct carrying *c,
+                                            const struct site_item *holder)
+{
+    const struct revocation_name id = name_of(c, REVOCATION_OF_ID, holder);
+    const struct site_item *later;
+
+    if (id_of(holder).len == 0 || !is_revoked(c, holder)) {
+        return NULL;
+    }
+    later = renamed_in(c->newest, holder);
+    if (revocation_revokes(latest_fact(c, &id))) {
+        return later;
+    }
+    /* The newest may be of another history, which never had @holder. */
+    for (size_t i = 0; i < c->from->count && later == NULL; i++) {
+        if (survivors_is_latest(c->from, &c->from->copies[i])) {
+            later = renamed_in(&c->from->copies[i], holder);
+        }
+    }
+    return later;
 }
 
 /* Removes @holder early if it is removed anyway, and another needs its name. */
@@ -631,26 +647,13 @@ static int read_base(struct carrying *c, struct survivor *made,
 
 /* ---- devices ---- */
 
-static bool has_ended(const struct carrying *c, const char *enrolment)
-{
-    for (size_t i = 0; i < c->from->count; i++) {
-        const struct access_copy *copy = &c->from->copies[i];
-        if (site_find(&copy->revoked_devices, enrolment) != NULL ||
-            (survivors_is_latest(c->from, copy) &&
-             site_find(&copy->devices, enrolment) == NULL)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int revoke_devices(struct carrying *c)
 {
     int rc = 0;
 
     for (size_t i = 0; i < c->base.devices.count && rc == 0; i++) {
         const struct site_item *device = &c->base.devices.list[i];
-        if (has_ended(c, device->name)) {
+        if (survivors_end_device(c->from, device->name)) {
             const struct command_device_revoke revoke = {
                 .name = bytes_of(last_name(device))};
             count(c, DEVICE_REVOKED, device);
@@ -658,34 +661,6 @@ static int revoke_devices(struct carrying *c)
         }
     }
     return rc;
-}
-
-/* ---- the root key ---- */
-
-/* A restore cannot keep a rotation, because it may lack the later key. Log
- * indexes grow across restores, so a higher one is a later rotation. */
-static int keep_root_retired(struct carrying *c, struct buf *report)
-{
-    uint64_t retired_ms = c->base.retired_ms;
-
-    for (size_t i = 0; i < c->from->count; i++) {
-        const struct access_copy *copy = &c->from->copies[i];
-        if (copy->rotation_entry > c->base.rotation_entry) {
-            retired_ms = larger_u64(retired_ms, copy->rotation_ms);
-        } else if (copy->rotation_entry == c->base.rotation_entry) {
-            retired_ms = larger_u64(retired_ms, copy->retired_ms);
-        }
-    }
-    if (retired_ms == 0) {
-        return 0;
-    }
-    buf_str(report,
-            "This brings back a root key that was replaced, and new backups "
-            "will be encrypted with it. After you resume, run godwit kms root "
-            "rotate again.\n");
-    /* A time in the future would end new sessions too. */
-    return meta_retired_write(
-        c->step.db, smaller_u64(retired_ms, clock_real_ms()), c->step.err);
 }
 
 /* ---- all of it ---- */
@@ -710,6 +685,7 @@ static enum restore_mode mode_of(const struct survivors *r)
 static int carry_all(struct carrying *c)
 {
     const struct site_items *things = &c->base.present;
+    const struct access_copy *newest = c->newest;
     int rc = 0;
 
     /* A rename is the removal of a name too, so these go together. */
@@ -730,6 +706,12 @@ static int carry_all(struct carrying *c)
         } else if (is_a(thing, USER) || is_a(thing, GROUP)) {
             rc = update_holder(c, thing);
         }
+    }
+    /* The newest may be of another history, which lacks users of the heir. */
+    if (rc == 0 && c->heir != NULL && c->heir != newest) {
+        c->newest = c->heir;
+        rc = follow_newest(c);
+        c->newest = newest;
     }
     if (rc == 0 && c->newest != &c->base) {
         rc = follow_newest(c);
@@ -809,7 +791,7 @@ static int carry_into(const struct survivors *r, struct survivor *made,
         rc = count_lifted(&c, made);
     }
     if (rc == 0) {
-        rc = keep_root_retired(&c, report);
+        rc = survivors_keep_root_retired(r, &c.base, &made->db, report, err);
     }
     if (rc == 0) {
         rc = survivor_finish(made, err);
@@ -836,7 +818,7 @@ static int carry_into(const struct survivors *r, struct survivor *made,
 }
 
 static int carry(const struct survivors *r, struct renames *renames,
-                 struct buf *report, struct err *err)
+                 struct edits *kept, struct buf *report, struct err *err)
 {
     struct site_items then;
     struct survivor made;
@@ -852,12 +834,19 @@ static int carry(const struct survivors *r, struct renames *renames,
     rc = carry_into(r, &made, renames, &then, report, err);
     survivor_close(&made);
     for (size_t i = 0; i < r->count && rc == 0; i++) {
-        if (survivors_is_latest(r, &r->copies[i]) || !r->copies[i].descends) {
-            const struct rule_policies policies = {
-                rights_state(&then), rights_state(&r->copies[i].present),
-                r->rebuild->built_in_policy};
-            rc = withdrawn_carry(mode_of(r), r->copies[i].dir, r->made,
-                                 r->rebuild->made_ms, &policies, report, err);
+        struct access_copy *copy = &r->copies[i];
+        if (survivors_is_latest(r, copy) || survivors_is_branch(r, copy)) {
+            const struct rule_policies policies = {rights_state(&then),
+                                                   rights_state(&copy->present),
+                                                   r->rebuild->built_in_policy};
+            const struct withdrawn_task task = {.mode = mode_of(r),
+                                                .heir = copy->dir,
+                                                .made = r->made,
+                                                .made_ms = r->rebuild->made_ms,
+                                                .policies = &policies,
+                                                .edits = &copy->edits,
+                                                .kept = kept};
+            rc = withdrawn_carry(&task, report, err);
         }
     }
     site_items_free(&then);
@@ -866,7 +855,7 @@ static int carry(const struct survivors *r, struct renames *renames,
 
 int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
                   const char *newest, struct renames *renames,
-                  struct buf *report, struct err *err)
+                  struct edits *kept, struct buf *report, struct err *err)
 {
     struct survivors r = {.rebuild = rebuild, .made = made};
     struct asides found = {0};
@@ -884,7 +873,7 @@ int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
     }
     survivors_discount_revivals(&r);
     if (rc == 0) {
-        rc = carry(&r, renames, report, err);
+        rc = carry(&r, renames, kept, report, err);
     }
     for (size_t i = 0; i < r.count; i++) {
         access_copy_free(&r.copies[i]);

@@ -17,6 +17,7 @@
 #define GODWIT_META_REVOKED_H
 
 struct buf;
+struct edits;
 struct err;
 struct meta_rebuild;
 struct renames;
@@ -26,9 +27,9 @@ struct renames;
  * beside it, which include the @newest state of a mirror or a followed copy,
  * unless that is NULL. It passes over one that is unreadable or of another
  * store, which the survey reports. The caller frees the @renames that it has
- * made. */
+ * made, and the restrictions that it has @kept (withdrawn.h). */
 int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
                   const char *newest, struct renames *renames,
-                  struct buf *report, struct err *err);
+                  struct edits *kept, struct buf *report, struct err *err);
 
 #endif

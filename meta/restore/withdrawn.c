@@ -14,12 +14,13 @@
 #include "meta/command/values.h"
 #include "meta/meta_groups.h"
 #include "meta/read/meta_internal.h"
+#include "meta/restore/edits.h"
 #include "meta/restore/provider_rows.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/survivor.h"
 #include "meta/restore/version_acl.h"
-#include "meta/tables/audit/audit_entry.h"
 #include "meta/tables/users/command_user.h"
+#include "policy/iam_record.h"
 #include "policy/provider_narrow.h"
 
 #define NAMES_MAX 20 /* in a line of the report */
@@ -27,9 +28,12 @@
 
 /* The columns of a selected row, and the parameters of the other statements. */
 enum { NAME, FIRST_KEY, VALUE = 4, PARAMETERS = 10 };
+/* The row of a version has these too. */
+enum { OBJECT_KEY = FIRST_KEY + 1, OBJECT_BUCKET = VALUE + 1 };
 
 struct kind {
     enum restore_change change;
+    enum edit_topic topic;
     const char *what;
     bool everywhere; /* not only in the first partition */
     /* If it is NULL, @probe itself finds the narrower value. */
@@ -38,7 +42,7 @@ struct kind {
     const char *select;
     /* In the heir: the later value, and perhaps its site item. Without a row,
      * there is no evidence. If it is NULL, @select runs in the heir instead,
-     * and all its rows are written. */
+     * and its rows are merged into those of the new catalogue. */
     const char *probe;
     const char *writes[WRITES_MAX];
 };
@@ -65,6 +69,7 @@ _Static_assert(META_CONFIG_POLICY == 3 && META_CONFIG_ACL == 4 &&
 #define VERSIONS(columns, where)                                         \
     "SELECT " columns " FROM version" where " UNION ALL SELECT " columns \
     " FROM history" where
+#define BUCKET_NAME "(SELECT b.name FROM bucket b WHERE b.id = bucket)"
 #define SAME_VERSION " WHERE bucket = ?1 AND key = ?2 AND seq = ?3"
 #define CODES                                                                 \
     "(SELECT name, code, 1 AS uses FROM device UNION ALL SELECT name, code, " \
@@ -74,12 +79,11 @@ _Static_assert(META_CONFIG_POLICY == 3 && META_CONFIG_ACL == 4 &&
 
 /* These kinds are found by policy/provider_narrow.h. */
 enum { PROVIDERS, RULE_POLICIES };
-/* These are the settings of a bucket. */
-enum { BUCKET_POLICIES = RULE_POLICIES + 1, BUCKET_ACLS, ACCESS_BLOCKS };
 
 static const struct kind kinds[] = {
     [PROVIDERS] =
         {CHANGE_PROVIDER,
+         EDIT_USER,
          "Identity providers that stay removed or keep later restrictions",
          false,
          NULL,
@@ -90,6 +94,7 @@ static const struct kind kinds[] = {
           "UPDATE user SET policy = ?4 WHERE name = ?1"}},
     [RULE_POLICIES] =
         {CHANGE_PROVIDER,
+         EDIT_USER,
          "Policies that the providers' rules need for that",
          false,
          NULL,
@@ -100,26 +105,27 @@ static const struct kind kinds[] = {
           "INSERT OR REPLACE INTO site_item SELECT ?5, ?6, ?7, ?8, ?9, ''"
           " WHERE ?5 NOT NULL AND changes() > 0"
           " AND EXISTS (SELECT 1 FROM site_item)"}},
-    [BUCKET_POLICIES] = {CHANGE_BUCKET_ACCESS,
-                         "Bucket policies that keep later restrictions", false,
-                         narrow_policy, SETTING(3)},
-    [BUCKET_ACLS] = {CHANGE_BUCKET_ACCESS,
-                     "Bucket ACLs that keep later restrictions", false,
-                     narrow_acl, SETTING(4)},
-    [ACCESS_BLOCKS] = {CHANGE_BUCKET_ACCESS,
-                       "Public access blocks that keep later restrictions",
-                       false, narrow_public_access, SETTING(6)},
+    {CHANGE_BUCKET_ACCESS, EDIT_BUCKET_POLICY,
+     "Bucket policies that keep later restrictions", false, narrow_policy,
+     SETTING(3)},
+    {CHANGE_BUCKET_ACCESS, EDIT_BUCKET_ACL,
+     "Bucket ACLs that keep later restrictions", false, narrow_acl, SETTING(4)},
+    {CHANGE_BUCKET_ACCESS, EDIT_ACCESS_BLOCK,
+     "Public access blocks that keep later restrictions", false,
+     narrow_public_access, SETTING(6)},
     {CHANGE_BUCKET_ACCESS,
+     EDIT_OBJECT_ACL,
      "Object ACLs that keep later restrictions",
      true,
      version_acl_narrow,
-     VERSIONS("NULL, bucket, key, seq, attrs",
+     VERSIONS("NULL, bucket, key, seq, attrs, " BUCKET_NAME,
               " WHERE instr(attrs, CAST('" VERSION_ACL_ATTRIBUTE "' AS BLOB))"),
      VERSIONS("attrs", SAME_VERSION),
      {"UPDATE version SET attrs = ?4" SAME_VERSION,
       "UPDATE history SET attrs = ?4" SAME_VERSION}},
     /* Such a row only ever ends more sessions (store/identity/sign_out.h). */
     {CHANGE_PROVIDER,
+     EDIT_USER,
      "Records of sign-outs that stay in force",
      false,
      NULL,
@@ -130,6 +136,7 @@ static const struct kind kinds[] = {
      {"INSERT INTO user (name, created, policy) VALUES (?1, ?2, ?4)"
       " ON CONFLICT (name) DO UPDATE SET policy = ?4"}},
     {CHANGE_CODE_USED,
+     EDIT_CODES,
      "Enrolment codes that stay used or cancelled",
      false,
      NULL,
@@ -138,6 +145,7 @@ static const struct kind kinds[] = {
      {"UPDATE device SET code = NULL, expires = 0 WHERE code = ?1",
       "UPDATE device_group" SET_USES " WHERE code = ?1"}},
     {CHANGE_CODE_USED,
+     EDIT_TOKENS,
      "Join tokens that stay used or revoked",
      false,
      NULL,
@@ -148,12 +156,6 @@ static const struct kind kinds[] = {
 
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
-/* How the audit log names a change of each kind, if it names its bucket. */
-static const char *const audit_names[KINDS] = {
-    [BUCKET_POLICIES] = "kind=POLICY",
-    [BUCKET_ACLS] = "kind=ACL",
-    [ACCESS_BLOCKS] = "kind=PUBLIC_ACCESS"};
-
 struct change {
     const struct kind *kind;
     sqlite3_value *parameters[PARAMETERS]; /* but not VALUE */
@@ -163,18 +165,14 @@ struct change {
 /* A partition's changes wait here, because an heir whose database is lost
  * borrows the new one while it is open (survivor.h). */
 struct work {
-    enum restore_mode mode;
-    uint64_t made_ms;
-    const struct rule_policies *policies;
+    const struct withdrawn_task *task;
     struct survivor heir; /* open during find_changes */
     struct meta_db made;  /* the new catalogue; open during find_changes */
     /* The names of the buckets that ignore public ACLs in either catalogue. A
      * newline precedes and follows each name. */
     struct buf ignoring;
-    /* Set if the heir is of another history. Then only the buckets that are
-     * @edited there count, whose names are listed as in @ignoring. */
-    bool is_branch;
-    struct buf edited;
+    bool
+        is_branch; /* the heir is of another history, so only its edits count */
     struct change *changes;
     size_t count;
     uint64_t totals[KINDS];
@@ -351,11 +349,12 @@ static bool find_provider(struct work *w, sqlite3_stmt *row,
     const struct narrow_values v = {.then = text_of(then),
                                     .now = text_of(column_bytes(later, 0))};
 
-    provider_narrow(w->policies, &v, out, add_policy, w);
+    provider_narrow(w->task->policies, &v, out, add_policy, w);
     return !bytes_same(then, bytes_of_buf(out));
 }
 
-static void compare(struct work *w, size_t kind, sqlite3_stmt *row,
+/* Returns true if @row has to change. */
+static bool compare(struct work *w, size_t kind, sqlite3_stmt *row,
                     sqlite3_stmt *later)
 {
     struct change c = {.kind = &kinds[kind]};
@@ -363,78 +362,105 @@ static void compare(struct work *w, size_t kind, sqlite3_stmt *row,
     if (kind == PROVIDERS ? !find_provider(w, row, later, &c.value)
                           : !find_value(w, c.kind, row, later, &c.value)) {
         buf_free(&c.value);
-        return;
+        return false;
     }
     CHECK(VALUE + sqlite3_column_count(later) <= PARAMETERS);
     for (int i = 1; i < sqlite3_column_count(later); i++) {
         c.parameters[VALUE + i] = copy_column(later, i);
     }
     add_change(w, kind, row, c);
+    return true;
 }
 
-/* The audit log records each change of a setting, whatever its level is. */
-static void note_edited(struct work *w, const char *audited)
+/* Returns the name by which edits.h knows @row. It may be in @hash. */
+static const char *name_in_edits(enum edit_topic topic, sqlite3_stmt *row,
+                                 char hash[EDITS_OBJECT_NAME])
 {
-    struct query q =
-        sql_open(&w->heir.db, NULL,
-                 SQL("SELECT content FROM audit WHERE instr(content, ?1)",
-                     STRING_BLOB(audited)));
-
-    buf_clear(&w->edited);
-    buf_str(&w->edited, "\n");
-    while (query_next(&q)) {
-        const struct command_bytes content = column_bytes(q.row, 0);
-        struct audit_entry e;
-        if (audit_entry_read(content.p, content.len, &e, NULL) == 0 &&
-            audit_entry_is(&e, "BUCKET_CONFIG") && e.time_ms > w->made_ms) {
-            const struct audit_bytes bucket = e.text[AUDIT_TEXT_BUCKET];
-            buf_printf(&w->edited, "%.*s\n", (int)bucket.len, bucket.p);
-        }
+    switch (topic) {
+        case EDIT_OBJECT_ACL:
+            edits_name_object(column_bytes(row, OBJECT_BUCKET),
+                              column_bytes(row, OBJECT_KEY), hash);
+            return hash;
+        case EDIT_USER:
+            return (const char *)sqlite3_column_text(row, FIRST_KEY);
+        case EDIT_CODES:
+        case EDIT_TOKENS:
+            return "";
+        default:
+            return (const char *)sqlite3_column_text(row, NAME);
     }
-    query_close(&q);
-}
-
-static bool was_edited(const struct work *w, sqlite3_stmt *row)
-{
-    char *line = mem_printf("\n%s\n", sqlite3_column_text(row, NAME));
-    const bool was = strstr((const char *)w->edited.data, line) != NULL;
-
-    free(line);
-    return was;
 }
 
 static int find_of_kind(struct work *w, size_t kind, struct meta_db *heir,
                         struct meta_db *made, struct err *err)
 {
+    const enum edit_topic topic = kinds[kind].topic;
     struct query rows = sql_open_once(made, err, kinds[kind].select);
     struct query later = sql_open_once(heir, NULL, kinds[kind].probe);
 
     while (later.status == 0 && query_next(&rows)) {
-        if (w->is_branch && !was_edited(w, rows.row)) {
+        char hash[EDITS_OBJECT_NAME];
+        const char *name = name_in_edits(topic, rows.row, hash);
+        if (w->is_branch && !edits_may_have(w->task->edits, topic, name)) {
             continue;
         }
         sqlite3_reset(later.row);
         for (int i = FIRST_KEY; i <= VALUE; i++) {
             sqlite3_bind_value(later.row, i, sqlite3_column_value(rows.row, i));
         }
-        if (query_next(&later)) {
-            compare(w, kind, rows.row, later.row);
+        if (query_next(&later) && compare(w, kind, rows.row, later.row)) {
+            edits_add(w->task->kept, topic, name);
         }
     }
     query_close(&later);
     return query_close(&rows);
 }
 
-static void copy_of_kind(struct work *w, size_t kind, struct meta_db *heir)
+/* Each entry of such a record is a time, and a later one ends more sessions. */
+static void merge_sign_outs(struct command_bytes then, struct command_bytes now,
+                            struct buf *out)
 {
-    struct query rows = sql_open_once(heir, NULL, kinds[kind].select);
+    struct iam_record old, both;
 
-    while (query_next(&rows)) {
+    iam_record_try(then.p, then.len, &old);
+    if (iam_record_try(now.p, now.len, &both)) {
+        for (size_t i = 0; i < old.about.count; i++) {
+            const struct iam_entry *e = &old.about.entries[i];
+            const char *time = iam_list_find(&both.about, e->name);
+            if (time == NULL ||
+                strtoull(time, NULL, 10) < strtoull(e->text, NULL, 10)) {
+                iam_list_put(&both.about, e->name, e->text);
+            }
+        }
+        iam_record_write(&both, out);
+    }
+    iam_record_free(&old);
+    iam_record_free(&both);
+}
+
+/* The order of the heirs does not matter, and neither does their history. */
+static int find_sign_outs(struct work *w, size_t kind, struct err *err)
+{
+    struct query rows = sql_open_once(&w->heir.db, NULL, kinds[kind].select);
+    int rc = 0;
+
+    while (rc == 0 && query_next(&rows)) {
         struct change c = {.kind = &kinds[kind]};
-        column_append(rows.row, VALUE, &c.value);
-        add_change(w, kind, rows.row, c);
+        struct query q = sql_open(&w->made, err,
+                                  SQL("SELECT policy FROM user WHERE name = ?1",
+                                      TEXT(column_bytes(rows.row, FIRST_KEY))));
+        const struct command_bytes then =
+            query_next(&q) ? column_bytes(q.row, 0) : bytes_of("");
+        merge_sign_outs(then, column_bytes(rows.row, VALUE), &c.value);
+        if (c.value.len > 0 && !bytes_same(then, bytes_of_buf(&c.value))) {
+            add_change(w, kind, rows.row, c);
+        } else {
+            buf_free(&c.value);
+        }
+        rc = query_close(&q);
     }
     query_close(&rows);
+    return rc;
 }
 
 static int find_of_all_kinds(struct work *w, unsigned partition,
@@ -444,15 +470,11 @@ static int find_of_all_kinds(struct work *w, unsigned partition,
 
     for (size_t i = 0; i < KINDS && rc == 0; i++) {
         if (i == RULE_POLICIES || (partition != 0 && !kinds[i].everywhere) ||
-            (w->is_branch && audit_names[i] == NULL) ||
-            !restore_keeps(w->mode, kinds[i].change)) {
+            !restore_keeps(w->task->mode, kinds[i].change)) {
             continue;
         }
-        if (w->is_branch) {
-            note_edited(w, audit_names[i]);
-        }
         if (kinds[i].probe == NULL) {
-            copy_of_kind(w, i, &w->heir.db);
+            rc = find_sign_outs(w, i, err);
         } else {
             rc = find_of_kind(w, i, &w->heir.db, &w->made, err);
         }
@@ -478,6 +500,10 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
     }
     if (rc == 0) {
         w->is_branch = !survivor_continues(&w->heir, made);
+        if (w->is_branch && partition > 0) {
+            edits_read(w->task->edits, partition, &w->heir.db, made,
+                       w->task->made_ms);
+        }
         rc = find_of_all_kinds(w, partition, err);
     }
     meta_db_close(made);
@@ -559,18 +585,17 @@ static void print_total(struct work *w, size_t kind, struct buf *report)
     buf_char(report, '\n');
 }
 
-int withdrawn_carry(enum restore_mode mode, const char *heir, const char *made,
-                    uint64_t made_ms, const struct rule_policies *policies,
-                    struct buf *report, struct err *err)
+int withdrawn_carry(const struct withdrawn_task *task, struct buf *report,
+                    struct err *err)
 {
-    struct work w = {.mode = mode, .made_ms = made_ms, .policies = policies};
+    struct work w = {.task = task};
     bool exists = true;
     int rc = 0;
 
-    CHECK(strcmp(heir, made) != 0);
+    CHECK(strcmp(task->heir, task->made) != 0);
     for (unsigned partition = 0; exists && rc == 0; partition++) {
-        char *from = meta_partition_dir(heir, partition);
-        char *to = meta_partition_dir(made, partition);
+        char *from = meta_partition_dir(task->heir, partition);
+        char *to = meta_partition_dir(task->made, partition);
         char *path = mem_printf("%s/" CATALOGUE_FILE, to);
         exists = !fs_lacks(path);
         if (exists) {
@@ -591,6 +616,6 @@ int withdrawn_carry(enum restore_mode mode, const char *heir, const char *made,
         buf_free(&w.names[i]);
     }
     buf_free(&w.ignoring);
-    buf_free(&w.edited);
+    edits_sort(task->kept);
     return rc;
 }

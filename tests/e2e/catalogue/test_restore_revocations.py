@@ -11,7 +11,7 @@ import pytest
 from rig.access.issuer import Issuer
 from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
 from rig.access.signin import PATIENT, Session, by_token, signed_sts, with_photos
-from rig.edge.edge_device import Device, edge, tls_server
+from rig.edge.edge_device import Device, edge, enrolment_code, tls_server
 from rig.ports import free_port
 from rig.remotes.link_ends import restore
 from rig.s3.s3http import S3
@@ -541,6 +541,150 @@ def test_what_is_withdrawn_in_an_older_state_stays_withdrawn_in_a_newer_one(make
     for _ in range(2):
         restore(s, tmp_path / "newer")
         assert [s.raw().request("GET", name, "k", sign=False).status for name in names] == [403, 200, 200]
+
+
+@pytest.mark.parametrize("keys", ["plain", "hashed"])
+def test_acls_and_tokens_that_are_withdrawn_in_an_older_state_stay_withdrawn(make_server, tmp_path, keys):
+    def set_acl(key, acl):
+        for bucket in buckets:
+            s.client().put_object_acl(Bucket=bucket, Key=key, ACL=acl)
+
+    def tokens():
+        return {one["note"]: one["id"] for one in json.loads(s.cli("token", "ls", "--json").stdout)["tokens"] if one["uses"]}
+
+    s = make_server("--partitions", "2", "--cluster", f"127.0.0.1:{free_port()}",
+                    env={"GODWIT_ACCESS_KEY_ID": "TESTKEY", "GODWIT_SECRET_ACCESS_KEY": "test-secret"})
+    s.cli("audit", "level", "--keys", keys)
+    buckets, expected = ("bkt", "web"), {"closed": 403, "early": 200, "opened": 200}
+    for bucket in buckets:
+        s.client().create_bucket(Bucket=bucket, ObjectOwnership="ObjectWriter")
+        for key in expected:
+            s.client().put_object(Bucket=bucket, Key=key, ACL="private" if key == "opened" else "public-read")
+    for note in "kept", "revoked":
+        s.cli("token", "add", "--note", note)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    set_acl("opened", "public-read")
+    s.cli("user", "add", "later")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    restore(s, tmp_path / "older")
+    set_acl("closed", "private")
+    s.cli("token", "rm", tokens()["revoked"])
+    if keys == "hashed":  # the audit log loses the changes themselves
+        restore(s, tmp_path / "older")
+    restore(s, tmp_path / "newer")
+    for bucket in buckets:
+        assert {key: s.raw().request("GET", bucket, key, sign=False).status for key in expected} == expected
+    assert list(tokens()) == ["kept"]
+    assert b"intact" in s.cli("audit", "verify").stdout
+
+
+def test_people_who_are_shut_out_in_an_older_state_stay_out(make_server, tmp_path, request):
+    def sign_in(who, group="staff"):
+        return Session(s.raw(), by_token(s.raw(), issuer.token(sub=who, groups=[group])))
+
+    s, issuer = with_photos(make_server()), Issuer(algorithm="ES256")
+    request.addfinalizer(issuer.stop)
+    s.cli("provider", "add", "corp", "--oidc", issuer.url, "--client-id", "godwit", *PATIENT)
+    for group in "staff", "guests":
+        s.cli("provider", "map", "corp", "--claim", f"groups={group}", "--attach", "readonly")
+    sessions = [sign_in("stays"), sign_in("leaves"), sign_in("quits"), sign_in("guest", "guests")]
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    s.cli("user", "add", "later")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    restore(s, tmp_path / "older")
+    s.cli("provider", "sign-out", "corp", "--user", "leaves")
+    assert signed_sts(s.raw(), sessions[2].keys, "EndSession").status == 200
+    s.cli("provider", "unmap", "corp", "--claim", "groups=guests")
+    restore(s, tmp_path / "newer")
+    assert [one.request("GET", "/photos/x").status == 200 for one in sessions] == [True, False, False, False]
+
+
+def test_devices_and_codes_that_end_in_an_older_state_stay_ended(tmp_path):
+    def back_up(name):
+        s.cli("catalogue", "backup", "--output", str(tmp_path / name), "--ca", s.tls_ca)
+
+    with tls_server() as s:
+        s.client().create_bucket(Bucket="bkt")
+        for name in "kept", "removed", "replaced":
+            Device(s, name, "bkt").close()
+        enrolment_code(s, "waiting", "bkt")
+        back_up("older")
+        Device(s, "later", "bkt").close()
+        back_up("newer")
+        restore(s, tmp_path / "older", "--ca", s.tls_ca)
+        for name in "removed", "waiting":
+            edge(s, "rm", name)
+        Device(s, "replaced", "bkt").close()
+        said = restore(s, tmp_path / "newer", "--ca", s.tls_ca).stdout
+        devices = json.loads(edge(s, "ls", "--json"))["devices"]
+        assert [one["name"] for one in devices if one["state"] == "enrolled"] == ["kept", "later"]
+        assert "used or cancelled: 1 (waiting)" in said, said
+
+
+def test_an_older_state_hides_no_restriction_of_users_that_it_lacks(make_server, tmp_path):
+    s = make_server()
+    users = iam(s)
+    s.client().create_bucket(Bucket="bkt")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    expected = {"/confined": DENIED, "/renamed": "OK"}
+    for name in expected:
+        add_user(s, name)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    users.create_group(GroupName="outside")
+    users.put_group_policy(GroupName="outside", PolicyName="p", PolicyDocument=DENY)
+    users.add_user_to_group(GroupName="outside", UserName="confined")
+    users.update_user(UserName="renamed", NewUserName="other")
+    s.stop()
+    for backup in "older", "newer":
+        result = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(tmp_path / backup), "--force")
+        assert result.returncode == 0, result
+    s.start()
+    assert {name: answer(s, keys_of(name)) for name in expected} == expected
+
+
+def test_a_mistaken_revival_of_a_newer_state_can_be_taken_back(make_server, tmp_path):
+    s = make_server()
+    s.client().create_bucket(Bucket="bkt", ObjectOwnership="ObjectWriter")
+    s.client().put_object(Bucket="bkt", Key="k", ACL="public-read")
+    add_user(s, "removed")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    add_user(s, "later")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    restore(s, tmp_path / "older")
+    s.cli("user", "rm", "removed")
+    s.client().put_object_acl(Bucket="bkt", Key="k", ACL="private")
+    s.stop()
+    for how in ["--revive-users"], []:
+        result = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(tmp_path / "newer"), "--force", *how)
+        assert result.returncode == 0, result
+    s.start()
+    assert [answer(s, keys_of(name)) for name in ("removed", "later")] == [GONE, "OK"]
+    assert s.raw().request("GET", "bkt", "k", sign=False).status == 403
+
+
+def test_a_restore_that_was_undone_shortens_no_later_sign_out(make_server, tmp_path, request):
+    def restore_only():
+        result = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(tmp_path / "backup"), "--force")
+        assert result.returncode == 0, result
+
+    s, issuer = with_photos(make_server()), Issuer(algorithm="ES256")
+    request.addfinalizer(issuer.stop)
+    s.cli("provider", "add", "corp", "--oidc", issuer.url, "--client-id", "godwit", *PATIENT)
+    s.cli("provider", "map", "corp", "--claim", "groups=staff", "--attach", "readonly")
+    sessions = [Session(s.raw(), by_token(s.raw(), issuer.token(sub="ada", groups=["staff"]))) for _ in range(3)]
+    assert signed_sts(s.raw(), sessions[0].keys, "EndSession").status == 200
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.stop()
+    restore_only()
+    [original] = asides(s.data)
+    os.rename(s.data + "/meta", s.data + "/meta.undone")
+    os.rename(original, s.data + "/meta")
+    s.start()
+    assert signed_sts(s.raw(), sessions[1].keys, "EndSession").status == 200
+    s.stop()
+    restore_only()
+    s.start()
+    assert [one.request("GET", "/photos/x").status == 200 for one in sessions] == [False, False, True]
 
 
 def test_a_disk_that_is_full_at_any_step_costs_no_lock_and_no_revocation(make_server, tmp_path):
