@@ -124,16 +124,35 @@ void meta_links_free(struct meta_link *list, size_t count)
     ROWS_FREE(list, count, link_drop);
 }
 
+/* No index has the times of all changes, and reading every row would take too
+ * long. So this takes the first change that can be sent, the first that is
+ * parked, and the first that waits behind another of its key. */
+static int read_oldest(struct meta_db *db, uint64_t id, uint64_t *oldest_ms,
+                       struct err *err)
+{
+    static const uint64_t from[] = {0, META_OWED_PARKED, INT64_MAX};
+    int rc = 0;
+
+    *oldest_ms = 0;
+    for (size_t i = 0; i < sizeof from / sizeof from[0] && rc == 0; i++) {
+        uint64_t since_ms = 0;
+        rc = sql_number(db, err, &since_ms,
+                        SQL("SELECT since FROM owed WHERE bucket = ?1"
+                            " AND next >= ?2 ORDER BY next, number LIMIT 1",
+                            U64(id), U64(from[i])));
+        if (i == 0 || (since_ms != 0 && since_ms < *oldest_ms)) {
+            *oldest_ms = since_ms;
+        }
+    }
+    return rc;
+}
+
 /* How old the oldest is, and what failed. */
 static int read_ages(struct meta_db *db, uint64_t id, struct meta_queue *l,
                      struct err *err)
 {
     struct query q;
-    int rc = sql_number(
-        db, err, &l->oldest_ms,
-        SQL("SELECT since FROM owed WHERE bucket = ?1 ORDER BY next, number"
-            " LIMIT 1",
-            U64(id)));
+    int rc = read_oldest(db, id, &l->oldest_ms, err);
 
     if (rc != 0) {
         return rc;

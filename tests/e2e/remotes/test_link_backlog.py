@@ -105,6 +105,20 @@ def test_a_disabled_rule_keeps_its_changes_but_lets_erasures_pass(ends, remote):
     assert there.s3.get_object_tagging(**there.bucket, Key="tagged")["TagSet"] == [WANTED]
 
 
+def test_a_new_change_does_not_hide_the_age_of_a_parked_one(ends):
+    here, _ = ends.new_bucket()
+    here.link("godwit")
+    set_status(here, "Disabled")
+    here.put("parked")
+    here.drain(left=1)
+    oldest_ms = here.state()["oldest_ms"]
+    with here.backlog():
+        here.put("new")
+        assert here.state()["oldest_ms"] == oldest_ms
+    set_status(here, "Enabled")
+    here.drain()
+
+
 def test_an_erasure_reaches_a_replica_that_the_rules_no_longer_cover(ends):
     here, there = ends.new_bucket()
     set_rule(here, "godwit")
