@@ -24,6 +24,7 @@
 #include "crypto/digest.h"
 #include "meta/meta.h"
 #include "store/documents/bucket_policy.h"
+#include "store/documents/s3_replication.h"
 #include "store/expiry/lifecycle.h"
 #include "store/expiry/version_end.h"
 #include "store/jobs/jobs.h"
@@ -31,6 +32,7 @@
 #include "store/jobs/set_aside.h"
 #include "store/jobs/walker.h"
 #include "store/objects/bucket_rules.h"
+#include "store/objects/link_status.h"
 #include "store/objects/tiering/away.h"
 #include "store/objects/tiering/away_put.h"
 #include "store/objects/tiering/class_move.h"
@@ -318,21 +320,44 @@ static struct task *task_new(const struct walking *w,
     return k;
 }
 
-/* Sets *@goes if the lifecycle job is about to remove the version. */
+static int is_unreplicated(const struct walking *w,
+                           const struct meta_list_entry *e, bool *is,
+                           struct err *err)
+{
+    const struct meta_config *c = &w->bucket->config[META_CONFIG_REPLICATION];
+    struct s3_replication rules = {.count = 0};
+    int rc = 0;
+
+    *is = false;
+    if (s3_replication_read(c->value, c->len, &rules)) {
+        rc = link_needs(w->t->store, &rules, w->bucket->name, e, is, err);
+    }
+    s3_replication_free(&rules);
+    return rc;
+}
+
+/* Sets *@goes if the lifecycle job is about to remove the version. That job
+ * leaves a version for as long as a link needs it. */
 static int is_expired(const struct walking *w, const struct policy_seen *seen,
                       bool *goes, struct err *err)
 {
     bool versioned = w->bucket->config[META_CONFIG_VERSIONING].len > 0;
     struct policy_seen locked = *seen;
     struct version_end end = {.rule = NULL};
+    bool stays = false;
     int rc = policy_see_lock(&w->walk, seen, &locked.verdict, err);
 
     if (rc == 0) {
         rc = version_end(w->t->store, w->bucket->name, &w->rules, versioned,
                          &locked, &end, err);
     }
-    *goes = rc == 0 && (end.by_policy_ms <= w->walk.now_ms ||
-                        end.by_rule_ms <= w->walk.now_ms);
+    *goes = false;
+    if (rc != 0 ||
+        smaller_u64(end.by_policy_ms, end.by_rule_ms) > w->walk.now_ms) {
+        return rc;
+    }
+    rc = is_unreplicated(w, seen->entry, &stays, err);
+    *goes = !stays;
     return rc;
 }
 

@@ -119,6 +119,23 @@ def test_a_new_change_does_not_hide_the_age_of_a_parked_one(ends):
     here.drain()
 
 
+def test_an_expired_version_leaves_its_class_while_it_waits_for_the_link(ends):
+    def class_state():
+        return json.loads(here.server.cli("class", "ls", "--json").stdout)["classes"][0]["state"]
+
+    here, _ = ends.new_bucket()
+    here.link("godwit")
+    here.server.cli("class", "add", "WIDE", "--ec", "5+1")
+    with here.backlog():
+        here.s3.put_object(**here.bucket, Key="k", Body=b"x", StorageClass="WIDE")
+        here.s3.put_bucket_lifecycle_configuration(**here.bucket, LifecycleConfiguration={"Rules": [
+            {**ON, "Filter": {}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}}]})
+        here.server.cli("class", "empty", "WIDE")
+        eventually(lambda: class_state() == "empty", timeout=120)
+        assert "StorageClass" not in here.head("k")
+    here.server.cli("class", "rm", "WIDE")
+
+
 def test_an_erasure_reaches_a_replica_that_the_rules_no_longer_cover(ends):
     here, there = ends.new_bucket()
     set_rule(here, "godwit")
