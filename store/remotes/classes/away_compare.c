@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
@@ -144,6 +145,23 @@ int away_try_listing(struct store *store, const struct storage_class *c,
 
 /* ---- differences ---- */
 
+static int set_aside(struct comparison *c, const struct err *why)
+{
+    c->place->counts.failed++;
+    c->why = *why;
+    return 0;
+}
+
+/* A request about one piece has failed with @rc. That ends the step only if the
+ * remote fails as a whole. */
+static int pass_failure(struct comparison *c, int rc, const struct err *why)
+{
+    CHECK(rc != 0);
+    return away_try_listing(c->store, c->class, &(struct err){{0}}) == 0
+               ? set_aside(c, why)
+               : rc;
+}
+
 /* A row is made before its pieces are uploaded. So a piece that has no row
  * after it was listed will never be used by this catalogue. It is deleted only
  * when an operator asks: this catalogue may be a copy that was started for a
@@ -169,7 +187,22 @@ static int see_unknown(struct comparison *c, struct err *err)
         return 0;
     }
     rc = away_delete_key(c->client, c->class->bucket, c->piece->key, err);
-    return rc == ERR_DENIED ? 0 : rc; /* losses must still be looked for */
+    return rc == 0 || rc == ERR_DENIED ? 0 : pass_failure(c, rc, err);
+}
+
+/* Goes through the remote's list up to the id @next of the next row, or to its
+ * end if that is NULL. */
+static int pass_unknown(struct comparison *c, const uint8_t *next,
+                        struct err *err)
+{
+    int rc = 0;
+
+    while (rc == 0 && c->piece != NULL &&
+           (next == NULL || memcmp(c->id, next, META_AWAY_ID) < 0)) {
+        rc = see_unknown(c, err);
+        rc = rc == 0 ? next_piece(c, err) : rc;
+    }
+    return rc;
 }
 
 /* Asks for each piece by its name, and sets *@whole if all are there. */
@@ -193,13 +226,6 @@ static int ask_for(const struct comparison *c, const struct meta_away *a,
     return rc == ERR_NO_KEY ? 0 : rc;
 }
 
-static int set_row_aside(struct comparison *c, const struct err *why)
-{
-    c->place->counts.failed++;
-    c->why = *why;
-    return 0;
-}
-
 /* Goes through the remote's list up to the last piece of @row. */
 static int compare_row(struct comparison *c, const struct meta_away_row *row,
                        struct err *err)
@@ -207,21 +233,20 @@ static int compare_row(struct comparison *c, const struct meta_away_row *row,
     struct meta_away a;
     uint64_t good = 0;
     bool whole, missing = row->loss == META_AWAY_MISSING;
-    int rc = 0;
+    int rc;
 
     if (!command_away_decode(row->manifest, row->manifest_len, &a)) {
         err_set(err, ERR_CORRUPT, "a manifest is damaged");
-        return set_row_aside(c, err);
+        return set_aside(c, err);
     }
+    rc = pass_unknown(c, row->id, err);
     while (rc == 0 && c->piece != NULL &&
-           memcmp(c->id, row->id, META_AWAY_ID) <= 0) {
-        if (memcmp(c->id, row->id, META_AWAY_ID) < 0) {
-            rc = see_unknown(c, err);
-        } else if (c->number < away_pieces(&a)) {
+           memcmp(c->id, row->id, META_AWAY_ID) == 0) {
+        if (c->number < away_pieces(&a)) {
             good += c->piece->size ==
                     sse_sealed_bytes(away_piece_bytes(&a, c->number));
         }
-        rc = rc == 0 ? next_piece(c, err) : rc;
+        rc = next_piece(c, err);
     }
     whole = good == away_pieces(&a);
     c->damaged += whole && row->loss == META_AWAY_DAMAGED;
@@ -230,12 +255,11 @@ static int compare_row(struct comparison *c, const struct meta_away_row *row,
         return rc;
     }
     rc = ask_for(c, &a, &whole, err);
-    if (rc != 0 &&
-        away_try_listing(c->store, c->class, &(struct err){{0}}) == 0) {
-        return set_row_aside(c, err);
+    if (rc != 0) {
+        return pass_failure(c, rc, err);
     }
-    if (rc != 0 || whole != missing) {
-        return rc;
+    if (whole != missing) {
+        return 0;
     }
     c->lost += !whole;
     return away_loss_set(c->store, &a,
@@ -272,13 +296,11 @@ static int compare_partition(struct comparison *c, struct err *err)
         meta_away_rows_free(rows, count);
         if (rc == 0 && count > PAGE && job_clock_ms() >= c->until_ms) {
             c->place->at = load_u64(from);
-            return 0;
+            /* The next listing begins behind the pieces before that row. */
+            return pass_unknown(c, from, err);
         }
     }
-    while (rc == 0 && c->piece != NULL) {
-        rc = see_unknown(c, err);
-        rc = rc == 0 ? next_piece(c, err) : rc;
-    }
+    rc = rc == 0 ? pass_unknown(c, NULL, err) : rc;
     c->place->has_ended = rc == 0;
     return rc;
 }

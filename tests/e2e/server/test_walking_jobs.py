@@ -8,6 +8,7 @@ import itertools
 import json
 import re
 import threading
+import time
 
 import pytest
 
@@ -265,7 +266,7 @@ def test_the_comparison_of_a_class_goes_on_from_its_place_after_a_restart(make_s
         return False
 
     clock, begun_after, fails = JobClock(tmp_path), [], True
-    server = make_server("--partitions", "1", job_clock=clock)
+    server = make_server("--partitions", "1", "--orphan-age", "1s", job_clock=clock)
     stage = Stage(server, make_server, tmp_path)
     stage.s3.create_bucket(Bucket="bkt")
     stage.add_class()
@@ -273,9 +274,13 @@ def test_the_comparison_of_a_class_goes_on_from_its_place_after_a_restart(make_s
         for number in range(1050):
             assert server.raw().put("bkt", f"k{number}", bytes(SIZE), [("x-amz-storage-class", "VAULT")]).status == 200
         run_job(server, "lifecycle", "transition")
-        last = max(row["Key"] for page in stage.far.get_paginator("list_objects_v2").paginate(Bucket="bkt")
-                   for row in page["Contents"] if "/00/" in row["Key"])
-        stage.far.delete_object(Bucket="bkt", Key=last)
+        pieces = [row["Key"] for page in stage.far.get_paginator("list_objects_v2").paginate(Bucket="bkt")
+                  for row in page["Contents"] if "/00/" in row["Key"]]
+        stage.far.delete_object(Bucket="bkt", Key=pieces[-1])
+        unknown = pieces[999][:-len("0123456789-00000000")] + "ffffffffff-00000000"  # It lies where the pause is.
+        stage.far.put_object(Bucket="bkt", Key=unknown, Body=b"x")
+        written = time.time()
+        eventually(lambda: time.time() > written + 2)  # Only data that is older than --orphan-age is deleted.
         stage.relay.refuses = note_listing
         server.cli("class", "check", "VAULT")
         clock.advance_until(lambda: any(begun_after), step=5)
@@ -284,3 +289,4 @@ def test_the_comparison_of_a_class_goes_on_from_its_place_after_a_restart(make_s
         server.start()
         clock.advance_until(lambda: state()["checked_ms"] > 0, step=5)
         assert all(begun_after) and state()["missing"] == 1
+        assert "Contents" not in stage.far.list_objects_v2(Bucket="bkt", Prefix=unknown)

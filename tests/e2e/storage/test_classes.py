@@ -522,6 +522,16 @@ def test_a_loss_at_the_remote_is_noticed(store, vault):
     assert set(vault.objects) == kept
 
 
+def test_a_check_finds_a_loss_behind_unknown_data_that_cannot_be_deleted(store, vault):
+    store.put_away("lost", blob(SIZE))
+    vault.locked = {f"{min(vault.objects).rpartition('/')[0]}/{'0' * 32}-00000000"}
+    vault.objects = dict.fromkeys(vault.locked, b"x")
+    store.server.cli("class", "check", "VAULT")
+    wait(lambda: alarms(store.server) == {"class-data-missing", "class-remote-failing"})
+    vault.locked = set()
+    wait(lambda: not vault.objects and alarms(store.server) == {"class-data-missing"})
+
+
 def test_what_is_retained_or_held_is_on_the_drives(store, vault):
     s3 = store.s3
     s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)

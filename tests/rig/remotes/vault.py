@@ -16,6 +16,7 @@ class Vault(http.server.ThreadingHTTPServer):
     down:    it answers 503
     absent:  the error code with which it answers 404 to everything
     frozen:  keys that cannot be read; thawing has those that were asked for
+    locked:  keys whose deletion it refuses as invalid, as MinIO does
     tiering: its objects are in Intelligent-Tiering, whose restores take no Days
     reads:   while this event is cleared, GET requests wait; waiting counts them
     forward: a port on this machine, for which it is only a proxy
@@ -29,6 +30,7 @@ class Vault(http.server.ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.objects, self.frozen, self.thawing = {}, set(), set()
+        self.locked = set()
         self.corrupt = self.down = self.tiering = False
         self.etags, self.forward, self.absent = True, None, None
         self.reads = threading.Event()
@@ -95,6 +97,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             vault.objects[key] = body[:-1] + last
             etag = {"ETag": f'"{hashlib.md5(body).hexdigest()}"'}
             self.answer(200, **etag if vault.etags else {})
+        elif self.command == "DELETE" and key in vault.locked:
+            self.error(400, "InvalidRequest")
         elif self.command == "DELETE":
             vault.objects.pop(key, None)
             self.answer(204)
