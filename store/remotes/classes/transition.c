@@ -50,11 +50,18 @@
  * are not logged one by one. */
 #define FAILS_MAX 8
 
+/* What a class's remote was found to do when it was last asked. */
+enum remote_state {
+    REMOTE_WORKS,
+    REMOTE_TAKES_NOTHING, /* but what it has may still be fetched */
+    REMOTE_IS_DOWN,
+};
+
 /* How a class has fared in this pass. */
 struct outcome {
-    unsigned fails;  /* in a row */
-    unsigned asked;  /* the value of @fails when the remote last answered */
-    bool is_down;    /* its remote takes nothing */
+    unsigned fails; /* in a row */
+    unsigned asked; /* the value of @fails when the remote last answered */
+    enum remote_state remote;
     bool unfinished; /* some of its versions failed or were left out */
     struct err trouble;
 };
@@ -254,19 +261,29 @@ static bool stops(void *arg)
            !store_leads(store) || !bucket_still_has(store, w->bucket, kinds, 2);
 }
 
-/* Returns true if the class's remote can take versions at all. */
-static bool is_class_up(const struct task *k)
+static enum remote_state ask_remote(const struct task *k)
 {
     const struct transition *t = k->t;
     const struct storage_class *c = &t->classes.items[k->outcome - t->outcomes];
     struct err err = {{0}};
 
-    return !class_is_remote(c) ||
-           (check_destination(t->store, destination_of(k), &err) == 0 &&
-            away_try_listing(t->store, c, &err) == 0);
+    if (!class_is_remote(c)) {
+        return REMOTE_WORKS;
+    }
+    if (away_try_listing(t->store, c, &err) != 0) {
+        return REMOTE_IS_DOWN;
+    }
+    return check_destination(t->store, c, &err) == 0 ? REMOTE_WORKS
+                                                     : REMOTE_TAKES_NOTHING;
 }
 
-/* Returns false if the version is set aside, or its class is down. */
+static bool remote_allows(enum remote_state state, const struct task *k)
+{
+    return state == REMOTE_WORKS ||
+           (state == REMOTE_TAKES_NOTHING && destination_of(k) == NULL);
+}
+
+/* Returns false if the version is set aside, or its remote is of no use. */
 static bool may_start(const struct task *k)
 {
     struct transition *t = k->t;
@@ -277,15 +294,15 @@ static bool may_start(const struct task *k)
     may = job_is_requested(t->job) ||
           !set_aside_rests(&t->aside, k->digest, job_clock_ms());
     if (o != NULL) {
-        may = may && !o->is_down;
+        may = may && remote_allows(o->remote, k);
         asks = may && o->fails >= o->asked + FAILS_MAX;
         o->asked = asks ? o->fails : o->asked;
         o->unfinished = o->unfinished || !may;
     }
     pthread_mutex_unlock(&t->mutex);
     if (asks) {
-        o->is_down = !is_class_up(k); /* No mover uses that field. */
-        return !o->is_down;
+        o->remote = ask_remote(k); /* No mover uses that field. */
+        return remote_allows(o->remote, k);
     }
     return may;
 }
@@ -463,7 +480,7 @@ static int find_walks(void *arg, struct walker *walker, struct err *err)
         return 0;
     }
     for (size_t i = 0; i < META_CLASSES_MAX; i++) {
-        t->outcomes[i].is_down = false;
+        t->outcomes[i].remote = REMOTE_WORKS;
     }
     rc = walker_each_bucket(walker, add_walk, err);
     t->wants_pass = false;

@@ -532,6 +532,24 @@ def test_a_check_finds_a_loss_behind_unknown_data_that_cannot_be_deleted(store, 
     wait(lambda: not vault.objects and alarms(store.server) == {"class-data-missing"})
 
 
+def test_a_held_version_leaves_a_remote_that_takes_nothing(make_server, tmp, vault):
+    """A requested run tries every version, so many fail before it meets the held one."""
+    store = Store(make_server("--gc-interval", "100ms"), tmp, vault.url)
+    store.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    put = {"Bucket": "locked", "Body": blob(SIZE), "StorageClass": "VAULT"}
+    store.s3.put_object(**put, Key="z")
+    run_job(store.server, "lifecycle", "transition")
+    assert store.where("z", "locked") == (set(), 1)
+    vault.rules = "<Rule><Expiration><Days>30</Days></Expiration><Status>Enabled</Status></Rule>"
+    store.compare()
+    wait(lambda: "class-remote-failing" in alarms(store.server))
+    for number in range(32):
+        store.s3.put_object(**put, Key=f"k{number}")
+    store.s3.put_object_legal_hold(Bucket="locked", Key="z", LegalHold={"Status": "ON"})
+    run_job(store.server, "lifecycle", "transition")
+    assert store.where("z", "locked") == ({"4+2"}, 0) and store.state()["runs"] == 0
+
+
 def test_what_is_retained_or_held_is_on_the_drives(store, vault):
     s3 = store.s3
     s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
