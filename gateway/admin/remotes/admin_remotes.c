@@ -327,6 +327,8 @@ static int tell_denied_rights(void *new_key, struct remote_use u,
     (void)err;
     if (u.kind == USE_LINK) {
         link_rights_try_key(k->request->store, k->remote, u.rules, &warning);
+    } else if (u.kind == USE_CLASS) {
+        remote_try_deletion(k->request->store, k->remote, u, &warning);
     }
     if (warning.len > 0) {
         json_write_text(k->request->json, NULL, (const char *)warning.data);
@@ -336,7 +338,7 @@ static int tell_denied_rights(void *new_key, struct remote_use u,
 }
 
 /* The key is stored by now, so a failure only shortens the list. */
-static void try_links(struct request *r, const struct meta_remote *remote)
+static void try_uses(struct request *r, const struct meta_remote *remote)
 {
     struct new_key k = {r, remote};
 
@@ -371,7 +373,7 @@ static int put_remote(struct request *r, struct wish *w,
     }
     rc = save(r, w, remote, kind, err);
     if (rc == 0 && changes_key) {
-        try_links(r, remote);
+        try_uses(r, remote);
     }
     return rc == 0 && w->assume != NULL ? assume(r, w, remote, err) : rc;
 }

@@ -48,6 +48,11 @@ int remote_use_survives(struct store *store, struct s3_client *client,
 int remote_try_rights(struct store *store, const struct meta_remote *old,
                       const struct meta_remote *next, struct err *err);
 
+/* If the key of @r may not delete the data of the class @u, appends a sentence
+ * to @warning. Such a key still serves reads, so it is not refused. */
+void remote_try_deletion(struct store *store, const struct meta_remote *r,
+                         struct remote_use u, struct buf *warning);
+
 enum remote_change {
     REMOTE_SAME_URL, /* a remote that is in use keeps its store */
     REMOTE_NEW_URL,  /* another store must have the data of the classes */

@@ -1,6 +1,7 @@
 /* What uses a remote, and what a replaced store means for each use. */
 #include <stdlib.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -220,6 +221,47 @@ int remote_try_rights(struct store *store, const struct meta_remote *old,
     s3_client_free(k.old);
     s3_client_free(k.next);
     return rc;
+}
+
+static bool is_denied_deleting(struct s3_client *client, struct remote_use u,
+                               bool by_version)
+{
+    char *key = mem_printf("%s" S3_TRIAL_NAME, u.prefix);
+    struct err why = {{0}};
+
+    if (by_version) {
+        s3_client_delete_version(client, u.bucket, key, "null", &why);
+    } else {
+        s3_client_delete_object(client, u.bucket, key, &why);
+    }
+    free(key);
+    return text_starts(why.text, "AccessDenied");
+}
+
+/* A version is tried first, because that never leaves a delete marker. */
+void remote_try_deletion(struct store *store, const struct meta_remote *r,
+                         struct remote_use u, struct buf *warning)
+{
+    struct remote_marks marks = {{0}};
+    struct s3_client *client = NULL;
+    struct err err = {{0}}; /* the class itself reports an outage */
+    bool versioned;
+
+    if (remote_recorded(store, r->name, u.bucket, &marks, &err) != 0 ||
+        remote_client_to_try(store, r, REMOTE_CA_OPTION, ANSWER_MS, &client,
+                             &err) != 0) {
+        return;
+    }
+    versioned = marks.of[MARK_VERSIONING] == MARK_OF(true);
+    if (is_denied_deleting(client, u, true) &&
+        (versioned || is_denied_deleting(client, u, false))) {
+        buf_printf(warning,
+                   "in a trial, %s/%s denied s3:DeleteObject%s; unused data of "
+                   "the class %s stays there until the remote's key is allowed "
+                   "that",
+                   r->name, u.bucket, versioned ? "Version" : "", u.name);
+    }
+    s3_client_free(client);
 }
 
 /* ---- another store ---- */

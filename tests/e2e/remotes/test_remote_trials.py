@@ -413,6 +413,15 @@ def test_a_new_key_that_may_not_delete_is_taken_with_a_warning(t):
     assert not t.replicas() and "Uploads" not in t.there.s3.list_multipart_uploads(**t.at)
 
 
+def test_a_class_warns_of_a_new_key_that_may_not_delete(t):
+    t.change("--url", t.there.endpoint, keys=t.there.credentials)
+    assert t.add_class().returncode == 0
+    said = t.change(keys=t.key_for(*READS, "s3:PutObject", "s3:DeleteObject")).stderr
+    assert f"denied s3:DeleteObjectVersion; unused data of the class {t.name.upper()} stays" in said
+    assert not t.change(keys=t.there.credentials).stderr
+    assert not t.replicas()
+
+
 def test_a_new_key_must_be_able_to_read_what_only_the_remote_has(t):
     t.there.s3.put_object(**t.at, Key="k", Body=b"x")
     t.change("--url", t.there.endpoint, keys=t.there.credentials)
