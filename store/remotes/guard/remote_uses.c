@@ -336,7 +336,17 @@ static int find_class_data(const struct accepting *a, struct remote_use u,
 }
 
 /* Uses can share a bucket, so all pass each stage together. A released bucket
- * has only the store's marks, and the next contact adds its own. */
+ * has only the store's marks, and the next contact adds its own.
+ *
+ * A store may show no marks, and then passes for the recorded one. So contents
+ * are looked at even if the bucket does not seem to be replaced:
+ *
+ *     use    any bucket                           a replaced one also
+ *     class  must have its data at a new address;
+ *            is compared
+ *     link   is checked                           with force
+ *     move   (compares the address by itself)     begins its pass again
+ */
 static int accept_use(void *accepting, struct remote_use u, struct err *err)
 {
     const struct meta_record_change move = {u.name, META_RECORD_MOVE,
@@ -351,17 +361,19 @@ static int accept_use(void *accepting, struct remote_use u, struct err *err)
     if (rc == ERR_NO_BUCKET && u.kind == USE_CLASS) {
         return err_wrap(err, rc, "bucket %s of the class %s", u.bucket, u.name);
     }
-    if (a->stage == TRY && u.kind == USE_CLASS && replaced &&
-        a->change == REMOTE_NEW_URL) {
+    if (rc != 0 && !replaced) {
+        return rc;
+    }
+    if (a->stage == TRY && u.kind == USE_CLASS && a->change == REMOTE_NEW_URL) {
         return find_class_data(a, u, err);
     }
-    if (a->stage == PREPARE && u.kind == USE_LINK && (rc == 0 || replaced)) {
+    if (a->stage == PREPARE && u.kind == USE_LINK) {
         return mend_link(a, u, replaced, err);
     }
     if (a->stage == PREPARE && u.kind == USE_MOVE && replaced) {
         return meta_record_change(a->store->meta, &move, err);
     }
-    if (a->stage == PREPARE && u.kind == USE_CLASS && replaced) {
+    if (a->stage == PREPARE && u.kind == USE_CLASS) {
         return class_update(a->store, u.name, make_due, NULL, err);
     }
     if (a->stage == RELEASE && replaced) {
@@ -369,7 +381,7 @@ static int accept_use(void *accepting, struct remote_use u, struct err *err)
         return remote_change_marks(a->store, a->remote, u.bucket,
                                    remote_replace_marks, &a->seen, NULL, err);
     }
-    return replaced ? 0 : rc;
+    return 0;
 }
 
 /* A place is known by its address, and receipts go on naming the earlier one.

@@ -7,6 +7,7 @@ stores wrong bytes, hangs, freezes and loses objects, or a second Godwit.
 """
 import base64
 import concurrent.futures
+import contextlib
 import datetime
 import email.utils
 import glob
@@ -355,6 +356,21 @@ def test_a_class_cannot_use_its_own_store(store, vault, tmp):
                         StorageClass="VAULT")
     wait(lambda: "this store itself" in store.state()["trouble"])
     assert store.where("k") == ({"4+2"}, 0)
+
+
+def test_a_store_without_marks_is_judged_by_the_data_of_its_class(store, vault):
+    """The stand-in shows no id and no date, like a store whose key may not list buckets."""
+    store.put_away("k", blob(SIZE))
+    store.compare()
+    with contextlib.closing(Vault()) as other:
+        assert "no data of the class VAULT" in store.refusal("remote", "add", "far", "--url", other.url)
+        assert store.get("k") == blob(SIZE)
+        other.objects = vault.objects
+        store.server.cli("remote", "add", "far", "--url", other.url)
+        wait(lambda: store.state()["checked_ms"] > 1)
+        other.objects = {}
+        store.server.cli("remote", "accept", "far")
+        wait(lambda: store.state()["missing"] == 1)
 
 
 def test_a_kill_between_upload_and_commit_leaves_nothing_behind(store, vault):
