@@ -11,7 +11,7 @@
 #include "base/units.h"
 
 static const struct quantity {
-    const char *members[7]; /* as edge_policy.c names them, at any depth */
+    const char *members[8]; /* as edge_policy.c names them, at any depth */
     bool (*read_short)(const char *text, uint64_t *out);
     const char *(*read_typed)(const char *text, uint64_t *out);
     struct {
@@ -23,7 +23,8 @@ static const struct quantity {
      text_size,
      typed_size,
      {{"GiB", GIB}, {"MiB", MIB}, {"KiB", KIB}, {"", 1}}},
-    {{"deadline", "wait", "commit_delay", "report", "idle_report", "age"},
+    {{"deadline", "wait", "commit_delay", "report", "idle_report", "age",
+      "length"},
      text_duration_ms,
      typed_duration_ms,
      {{"d", DAY_MS}, {"h", HOUR_MS}, {"m", MINUTE_MS}, {"s", 1000}, {"ms", 1}}},
