@@ -177,13 +177,12 @@ static uint64_t date_of(const struct reading *r, struct name_zone zone,
     int64_t seconds = r->fields[UNIX_TIME];
 
     if (seconds == 0) {
-        int64_t in_summer = seconds_of(r, zone, true);
+        /* In Ireland, the time that saves daylight is the later one. */
+        int64_t a = seconds_of(r, zone, true), b = seconds_of(r, zone, false);
+        int64_t earlier = a < b ? a : b, later = a < b ? b : a;
 
-        seconds = seconds_of(r, zone, false);
-        if (in_summer != 0 &&
-            (seconds == 0 || (uint64_t)seconds * 1000 > limit_ms)) {
-            seconds = in_summer;
-        }
+        seconds =
+            earlier != 0 && (uint64_t)later * 1000 > limit_ms ? earlier : later;
     }
     return seconds == 0 ? 0 : (uint64_t)(seconds * 1000 + r->fields[MS]);
 }

@@ -65,6 +65,11 @@ static void an_hour_that_comes_twice_is_the_latest_that_has_come(void **state)
     assert_int_equal(local("2026-10-25 01:30", UINT64_MAX), first_ms - 3600000);
     assert_int_equal(local("2026-11-23 15:02", 0), AT_14_02);
     assert_int_equal(local("2026-03-29 02:30", UINT64_MAX), 0);
+    /* Ireland's standard time is that of the summer. */
+    assert_int_equal(setenv("TZ", "IST-1GMT0,M10.5.0,M3.5.0/1", 1), 0);
+    tzset();
+    assert_int_equal(local("2026-10-25 01:30", first_ms + 9000), first_ms);
+    assert_int_equal(local("2026-10-25 01:30", second_ms + 9000), second_ms);
 }
 
 static void a_serial_number_does_not_hide_the_time(void **state)
