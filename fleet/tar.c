@@ -151,7 +151,7 @@ static int take_records(const struct tar_reader *r, struct extended *x,
 {
     int code = 0;
 
-    while (code == 0 && len > 0 && *p != '\0') {
+    while (code == 0 && len > 0) {
         const char *blank = memchr(p, ' ', len < 8 ? len : 8);
         size_t head = blank != NULL ? (size_t)(blank - p) + 1 : 0;
         uint64_t n;
@@ -171,7 +171,6 @@ static int take_extended(struct tar_reader *r, char type, uint64_t size,
                          struct extended *x, struct err *err)
 {
     const uint8_t *p;
-    char *copy;
     int code;
 
     if (size > TAR_RECORDS_MAX) {
@@ -187,16 +186,12 @@ static int take_extended(struct tar_reader *r, char type, uint64_t size,
     if (code != 0) {
         return code;
     }
-    copy = mem_strndup((const char *)p, (size_t)size); /* to the first NUL */
     if (type == 'L') {
-        code = set_path(x, copy, strlen(copy), err);
-    } else if (strlen(copy) == size) {
-        code = take_records(r, x, copy, (size_t)size, err);
-    } else {
-        code = bad(r, err, "a pax header contains a NUL byte");
+        return set_path(x, (const char *)p,
+                        strnlen((const char *)p, (size_t)size), err);
     }
-    free(copy);
-    return code;
+    /* The values of extended attributes may hold any byte. */
+    return take_records(r, x, (const char *)p, (size_t)size, err);
 }
 
 /* ---- members ---- */
@@ -289,11 +284,14 @@ int tar_next(struct tar_reader *r, struct tar_member *out, bool *more,
     struct extended x = {.path = NULL};
     uint8_t h[TAR_BLOCK];
     uint64_t size = 0;
-    bool end = false;
+    bool end = false, announced = false;
     int code = 0;
 
     for (int n = 0; code == 0; n++) {
         code = take_header(r, h, &size, &end, err);
+        if (code == 0 && end && announced) {
+            code = bad(r, err, "a member is truncated");
+        }
         if (code != 0 || end) {
             break;
         }
@@ -301,6 +299,7 @@ int tar_next(struct tar_reader *r, struct tar_member *out, bool *more,
             code = make_member(r, h, size, &x, out, err);
             break;
         }
+        announced = announced || h[TYPE_AT] != 'g';
         if (size > r->size - r->at) {
             code = bad(r, err, "an extended header is truncated");
         } else if (n == EXTENDED_MAX) {

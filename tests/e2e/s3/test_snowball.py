@@ -147,6 +147,18 @@ def test_links_are_told(store, bucket):
             "kkk")
 
 
+def test_binary_attributes_of_a_file_are_passed_over(store, bucket):
+    """The tar of macOS adds them by default, and GNU's with --xattrs."""
+    info = tarfile.TarInfo("é" * 60)
+    info.pax_headers = {"SCHILY.xattr.com.apple.provenance": "\1\0\0\n"}
+    put(store, bucket, tar_of([], more=[info]))
+    assert keys(store, bucket) == [info.name]
+
+
+def test_a_tar_that_ends_within_a_members_headers_is_refused(store, bucket):
+    refused(store, bucket, tar_of([("n" * 120, b"1")])[:1024], "InvalidArgument", "is truncated")
+
+
 def test_what_is_no_tar_is_refused_and_nothing_of_it_stays(store, bucket):
     tar = tar_of([("a", b"1" * 5000), ("b", b"2")])
     refused(store, bucket, os.urandom(5000), "InvalidArgument",
