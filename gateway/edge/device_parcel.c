@@ -17,20 +17,27 @@
 
 /* ---- offers in the defaults of a group ---- */
 
+static struct parcel_offer read_offer(const struct json_node *n)
+{
+    return (struct parcel_offer){.id = json_u64_or(n, "id", 0),
+                                 .serial = json_u64_or(n, "serial", 0),
+                                 .share = json_u64_or(n, "share", 0),
+                                 .size = json_u64_or(n, "size", 0),
+                                 .era = json_u64_or(n, "era", 0),
+                                 .sha256 = json_text_or(n, "sha256", ""),
+                                 .bucket = json_text_or(n, "bucket", ""),
+                                 .prefix = json_text_or(n, "prefix", "")};
+}
+
 void device_parcels_read(const char *defaults, struct parcel_offers *out)
 {
     *out = (struct parcel_offers){.defaults = json_tree_of(defaults)};
     JSON_EACH (n, json_tree_root(out->defaults), "parcels") {
+        if (out->count == 0) {
+            out->halted = read_offer(json_at(n, "halted"));
+        }
         if (out->count < sizeof out->items / sizeof out->items[0]) {
-            out->items[out->count++] =
-                (struct parcel_offer){.id = json_u64_or(n, "id", 0),
-                                      .serial = json_u64_or(n, "serial", 0),
-                                      .share = json_u64_or(n, "share", 0),
-                                      .size = json_u64_or(n, "size", 0),
-                                      .era = json_u64_or(n, "era", 0),
-                                      .sha256 = json_text_or(n, "sha256", ""),
-                                      .bucket = json_text_or(n, "bucket", ""),
-                                      .prefix = json_text_or(n, "prefix", "")};
+            out->items[out->count++] = read_offer(n);
         }
     }
 }
@@ -58,9 +65,11 @@ void device_parcels_free(struct parcel_offers *all)
     *all = (struct parcel_offers){.count = 0};
 }
 
-static void put_offer(const struct parcel_offer *o, struct json_writer *w)
+/* Leaves the object open. */
+static void begin_offer(const struct parcel_offer *o, const char *name,
+                        struct json_writer *w)
 {
-    json_write_object(w, NULL);
+    json_write_object(w, name);
     json_write_u64(w, "id", o->id);
     json_write_u64(w, "serial", o->serial);
     json_write_u64(w, "share", o->share);
@@ -69,13 +78,24 @@ static void put_offer(const struct parcel_offer *o, struct json_writer *w)
     json_write_text(w, "sha256", o->sha256);
     json_write_text(w, "bucket", o->bucket);
     json_write_text(w, "prefix", o->prefix);
-    json_write_end(w);
+}
+
+/* Returns the last parcel that went to all devices, or NULL. */
+static const struct parcel_offer *last_to_all(const struct parcel_offers *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (all->items[i].share == 100) {
+            return &all->items[i];
+        }
+    }
+    return all->halted.serial != 0 ? &all->halted : NULL;
 }
 
 void device_parcels_put(const char *defaults, const struct parcel_offer *newest,
                         struct buf *out)
 {
     struct json_writer w = json_write_start(out);
+    const struct parcel_offer *last;
     struct parcel_offers old;
 
     device_parcels_read(defaults, &old);
@@ -86,12 +106,14 @@ void device_parcels_put(const char *defaults, const struct parcel_offer *newest,
         }
     }
     json_write_array(&w, "parcels");
-    put_offer(newest, &w);
-    for (size_t i = 0; i < old.count && newest->share < 100; i++) {
-        if (old.items[i].share == 100 && old.items[i].serial < newest->serial) {
-            put_offer(&old.items[i], &w);
-            break;
-        }
+    begin_offer(newest, NULL, &w);
+    last = newest->share < 100 ? last_to_all(&old) : NULL;
+    if (last == &old.halted ||
+        (last != NULL && last->serial == newest->serial)) {
+        begin_offer(last, "halted", &w);
+    } else if (last != NULL) {
+        json_write_end(&w);
+        begin_offer(last, NULL, &w);
     }
     json_write_finish(&w);
     device_parcels_free(&old);
@@ -107,6 +129,14 @@ const struct parcel_offer *device_parcel_for(const struct parcel_offers *all,
         return newest;
     }
     return all->count > 1 && earlier->serial >= serial ? earlier : NULL;
+}
+
+const struct parcel_offer *device_parcel_first(const struct parcel_offers *all,
+                                               const char *device)
+{
+    const struct parcel_offer *offered = device_parcel_for(all, device, 0);
+
+    return offered != NULL ? offered : last_to_all(all);
 }
 
 /* ---- the objects ---- */

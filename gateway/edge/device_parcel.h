@@ -10,6 +10,10 @@
  * The first is the newest parcel. While its share is below 100, the other
  * devices are offered a second: the last parcel that was offered to all.
  *
+ * If that parcel's own share was lowered again, it is offered to them no more,
+ * and becomes the member "halted" of the first, which older servers pass over.
+ * A device never gives up a parcel's recipients, so new devices need them too.
+ *
  * Devices need no right to read the bucket, and get only their parcel and the
  * files that it lists. The store checks neither signatures nor the digests of
  * files; devices do.
@@ -41,6 +45,7 @@ struct parcel_offer {
 struct parcel_offers {
     struct parcel_offer items[2];
     size_t count;
+    struct parcel_offer halted; /* its serial is 0 if there is none */
     struct json_tree *defaults; /* of the group; it owns the strings */
 };
 
@@ -59,6 +64,9 @@ void device_parcels_put(const char *defaults, const struct parcel_offer *newest,
 const struct parcel_offer *device_parcel_for(const struct parcel_offers *all,
                                              const char *device,
                                              uint64_t serial);
+/* Returns the parcel whose recipients @device gets when it enrols, or NULL. */
+const struct parcel_offer *device_parcel_first(const struct parcel_offers *all,
+                                               const char *device);
 
 /* These return ERR_NOT_FOUND if an object is missing or was replaced. The first
  * reads the parcel, and needs only the strings of @o. */

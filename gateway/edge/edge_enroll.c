@@ -166,7 +166,7 @@ static int find_parcel(struct store *store, const struct meta_device *d,
 {
     struct parcel_offers offers = {.count = 0};
     int rc = device_parcels_of(store, d, &offers, err);
-    const struct parcel_offer *offer = device_parcel_for(&offers, d->name, 0);
+    const struct parcel_offer *offer = device_parcel_first(&offers, d->name);
 
     if (offer != NULL) {
         rc = device_parcel_load(store, offer, out, err);

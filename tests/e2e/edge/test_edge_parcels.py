@@ -3,6 +3,7 @@ one whole parcel.
 
 Method: real agents, with a real store or with a fake gateway that misbehaves.
 """
+import contextlib
 import json
 import os
 import pathlib
@@ -320,6 +321,21 @@ def test_the_store_serves_only_the_offered_files(store, owner, tmp_path):
         assert piece(b"listed")[0] == 404
     finally:
         device.close()
+
+
+def test_a_halted_parcel_brings_no_retired_key_back_to_new_devices(store, owner, tmp_path):
+    def enrols_with(name):
+        with contextlib.closing(edge_device.Device(store, name, "sensors", "--group", "halt")) as device:
+            assert device.ask("GET", f"parcel?sha256={digest(b'1')}&offset=0&bytes=1")[0] == 404
+            return device.identity.get("parcel")
+
+    edge(store, "group", "halt", "--bucket", "sensors", "--recipient", AGE)
+    key = "--key", owner.path, "--folder", folder_of(tmp_path / "files", {"a": b"1"})
+    to_all = send(store, "halt", *key, "--store", "s3://releases/halt/", "--recipient", identity(tmp_path / "new"))
+    assert "earlier_serial" not in send(store, "halt", "--share", "0")["parcel"]
+    assert enrols_with("halt1") == to_all["parcel"]["text"]
+    send(store, "halt", *key, "--share", "0")
+    assert enrols_with("halt2") == to_all["parcel"]["text"]
 
 
 def test_another_parcel_with_the_same_serial_is_not_current(store, owner, tmp_path):
