@@ -121,12 +121,18 @@ int device_terms_merge(const char *old, const struct json_node *patch,
                        struct json_tree **tree, struct device_terms *out,
                        struct err *err)
 {
+    const struct json_node *prefix = json_at(patch, "prefix");
     char *text;
     int rc;
 
     device_terms_init(out);
     if (patch->kind != JSON_OBJECT) {
         return err_set(err, ERR_BAD_INPUT, "merge: not an object");
+    }
+    if (prefix != NULL && prefix->kind == JSON_NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "prefix: cannot be removed, because that would give "
+                       "rights to the whole bucket; name the new prefix");
     }
     text = json_merge(old, patch);
     rc = json_tree_read(text, strlen(text), tree, err);
@@ -138,8 +144,7 @@ int device_terms_merge(const char *old, const struct json_node *patch,
          m != NULL && rc == 0; m = m->next) {
         rc = device_terms_take(out, m, err);
     }
-    if (json_at(patch, "names") != NULL ||
-        (out->names && json_at(patch, "prefix") != NULL)) {
+    if (json_at(patch, "names") != NULL || (out->names && prefix != NULL)) {
         return err_set(err, ERR_BAD_INPUT,
                        "merge: no server can seal a prefix, so give all "
                        "settings to change names or a sealed prefix");

@@ -130,6 +130,12 @@ def test_terms_are_merged_or_say_what_they_end(store):
         assert edge(store, f"{verb} {name} --bucket sensors --seal cluster") == ""
 
 
+def test_a_merge_does_not_remove_a_prefix(store):
+    edge(store, f"enroll fenced {TERMS} --read")
+    assert "whole bucket" in edge(store, "enroll fenced --merge", {"prefix": None}, ok=False)
+    assert settings(store, "fenced")["prefix"] == "fenced/"
+
+
 def test_a_write_only_device_cannot_destroy_its_history(store):
     s3 = store.client()
     s3.create_bucket(Bucket="kept")
