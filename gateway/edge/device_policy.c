@@ -723,10 +723,32 @@ struct filter {
     const char *field, *value; /* a NULL field selects all devices */
 };
 
+/* The first device of a walk that could not take the change. */
+struct misfit {
+    int rc;
+    struct err why;
+};
+
+/* A device whose own settings do not fit fails in every repetition, so it must
+ * not keep the change from those after it. Returns 0 for such a failure. */
+static int pass_misfit(struct misfit *first, const char *device, int rc,
+                       const struct err *why, struct err *err)
+{
+    if (rc != ERR_BAD_INPUT && rc != ERR_LIMIT && rc != ERR_CORRUPT) {
+        return err_set(err, rc, "device %s: %s", device, why->text);
+    }
+    if (first->rc == 0) {
+        first->rc =
+            err_set(&first->why, rc, "device %s: %s", device, why->text);
+    }
+    return 0;
+}
+
 /* Takes the catalogue's answer for @device. A device that was changed meanwhile
  * is tried again, and one that was removed is skipped. */
 static int settle(struct round *w, const char *device, struct item *item,
-                  struct json_writer *changed, struct err *err)
+                  struct json_writer *changed, struct misfit *misfit,
+                  struct err *err)
 {
     int rc = item->proposal.status;
 
@@ -735,8 +757,7 @@ static int settle(struct round *w, const char *device, struct item *item,
                                   &item->proposal.err);
     }
     if (rc != 0 && rc != ERR_NOT_FOUND) {
-        return err_set(err, rc, "device %s: %s", device,
-                       item->proposal.err.text);
+        return pass_misfit(misfit, device, rc, &item->proposal.err, err);
     }
     if (rc == 0 && changed != NULL && item->version != 0) {
         json_write_object(changed, NULL);
@@ -749,20 +770,23 @@ static int settle(struct round *w, const char *device, struct item *item,
 
 static int change_page(struct round *w, const struct filter *f,
                        const struct meta_device *list, size_t count,
-                       struct json_writer *changed, struct err *err)
+                       struct json_writer *changed, struct misfit *misfit,
+                       struct err *err)
 {
     struct item *items = mem_calloc(count + 1, sizeof *items);
     int rc = 0;
 
     for (size_t i = 0; i < count && rc == 0; i++) {
+        struct err why = {{0}};
+
         if (f->field != NULL &&
             !device_setting_is(&list[i], f->field, f->value)) {
             continue;
         }
         rc = make_command(w, &list[i], &items[i].settings, &items[i].version,
-                          err);
+                          &why);
         if (rc != 0) {
-            err_wrap(err, rc, "device %s", list[i].name);
+            rc = pass_misfit(misfit, list[i].name, rc, &why, err);
         } else if (w->r->command.len > 0) {
             w->proposed = true;
             request_say_who(w->r);
@@ -777,7 +801,7 @@ static int change_page(struct round *w, const struct filter *f,
             note_ended(w, &list[i], &items[i].settings);
         }
         if (rc == 0 && items[i].command.len > 0) {
-            rc = settle(w, list[i].name, &items[i], changed, err);
+            rc = settle(w, list[i].name, &items[i], changed, misfit, err);
         }
         buf_free(&items[i].command);
         buf_free(&items[i].settings);
@@ -791,6 +815,7 @@ static int change_many(struct request *r, const struct filter *f,
                        struct json_writer *changed, struct err *err)
 {
     char after[META_DEVICE_MAX + 1] = "";
+    struct misfit misfit = {.rc = 0};
     bool more = true;
     int rc = 0, tries = 0;
 
@@ -802,7 +827,7 @@ static int change_many(struct request *r, const struct filter *f,
         if (rc != 0) {
             break;
         }
-        rc = change_page(&w, f, list, count, changed, err);
+        rc = change_page(&w, f, list, count, changed, &misfit, err);
         /* A group or a bucket may have changed after it was read for this page,
          * so the page is repeated until it needs no change. */
         if (is_edit(change) || !w.proposed) {
@@ -820,7 +845,9 @@ static int change_many(struct request *r, const struct filter *f,
         free(list);
         round_free(&w);
     }
-    return rc;
+    return rc == 0 && misfit.rc != 0
+               ? err_set(err, misfit.rc, "%s", misfit.why.text)
+               : rc;
 }
 
 int device_policy_renew_all(struct request *r, const char *bucket,

@@ -75,7 +75,8 @@ int device_policy_insist(struct request *r, const struct meta_device *d,
                          const struct json_node *report, struct err *err);
 
 /* The following change many devices, and may fail after some. Repeating the
- * call completes the change. */
+ * call completes the change. If a device's own settings do not fit the change,
+ * all other devices get it, and the error names the first such device. */
 
 /* Brings the devices that deliver into @bucket up to date. */
 int device_policy_renew_all(struct request *r, const char *bucket,

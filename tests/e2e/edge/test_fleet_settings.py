@@ -136,6 +136,19 @@ def test_a_merge_does_not_remove_a_prefix(store):
     assert settings(store, "fenced")["prefix"] == "fenced/"
 
 
+def test_a_member_that_cannot_take_a_policy_holds_up_no_other(store):
+    edge(store, f"group taxis {TERMS}")
+    edge(store, "policy --group taxis --set", {"metered": {"file": "/run/metered"}})
+    for name in "taxi1", "taxi2", "taxi3":
+        edge(store, f"enroll {name} --group taxis")
+    edge(store, "policy taxi2 --merge", {"metered": {"priority": 3}})
+    try:
+        assert "taxi2: policy: metered.file" in edge(store, "policy --group taxis --set", GPS, ok=False)
+        assert policy(store, "taxi1") == policy(store, "taxi3") == GPS
+    finally:
+        edge(store, "rm taxi2")
+
+
 def test_a_write_only_device_cannot_destroy_its_history(store):
     s3 = store.client()
     s3.create_bucket(Bucket="kept")
