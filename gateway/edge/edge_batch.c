@@ -41,6 +41,7 @@
 #include "store/documents/s3_names.h"
 #include "store/identity/access.h"
 #include "store/identity/access_judge.h"
+#include "store/jobs/policy_walk.h"
 #include "store/objects/store_put.h"
 #include "store/store.h"
 
@@ -300,6 +301,43 @@ static int store(struct batch *b, const struct batch_object *o,
     return rc;
 }
 
+static int find_repeat(const struct batch *b, const struct batch_object *o,
+                       const char *bucket, bool *repeated, struct err *err)
+{
+    const struct command_more delivery = {.device = b->r->user->device,
+                                          .sequence = o->sequence,
+                                          .floor = b->floor};
+
+    return meta_delivered(b->r->store->meta, bucket, o->key, &delivery,
+                          repeated, err);
+}
+
+/* Returns ERR_POLICY if a rule of end-to-end sealing refuses @bytes, so that
+ * they reach no disk. A delivery from before the rule may still be repeated. */
+static int check_sealing(const struct batch *b, const struct batch_object *o,
+                         const char *bucket, const struct buf *bytes,
+                         struct err *err)
+{
+    struct access_bucket *access = NULL;
+    struct buf attr = {0};
+    bool passes = true;
+    int rc = access_bucket(b->r->store, bucket, &access, err);
+
+    envelope_attr(bytes->data, bytes->len, &attr);
+    if (rc == 0 && envelope_is_refused(access, o->key, &attr)) {
+        rc = find_repeat(b, o, bucket, &passes, err);
+    }
+    if (rc == 0 && !passes) {
+        char *wants = policy_wants_sealing(b->r->store, bucket, o->key);
+
+        rc = err_set(err, ERR_POLICY, "%s", wants);
+        free(wants);
+    }
+    access_bucket_free(access);
+    buf_free(&attr);
+    return rc;
+}
+
 /* A repeated delivery replaces nothing. If the device renamed it, its number
  * would have two objects, as if the device had been copied. Returns ERR_EXISTS,
  * and sets *@status, if the object is not to be stored. */
@@ -307,10 +345,6 @@ static int check_name(const struct batch *b, const struct batch_object *o,
                       const char *bucket, const struct buf *attrs,
                       enum batch_status *status, struct err *err)
 {
-    const struct command_more delivery = {.device = b->r->user->device,
-                                          .sequence = o->sequence,
-                                          .floor = b->floor};
-    struct meta *m = b->r->store->meta;
     bool repeated = false;
     enum kept_name name;
     int rc = kept_names_check(b->r->store, bucket, o->key, attrs->data,
@@ -319,7 +353,7 @@ static int check_name(const struct batch *b, const struct batch_object *o,
     if (rc != 0 || name == KEPT_NAME_FREE) {
         return rc;
     }
-    rc = meta_delivered(m, bucket, o->key, &delivery, &repeated, err);
+    rc = find_repeat(b, o, bucket, &repeated, err);
     if (rc != 0 || repeated) {
         return rc;
     }
@@ -349,6 +383,9 @@ static int prepare_put(struct batch *b, const struct batch_object *o,
         return rc;
     }
     rc = read_bytes(b, o, &bytes, &opened, err);
+    if (rc == 0) {
+        rc = check_sealing(b, o, bucket, &bytes, err);
+    }
     if (rc == 0 && !bucket_seals(b, bucket, (char *)o->key, opened, &sse)) {
         rc = ERR_PRECONDITION;
     }

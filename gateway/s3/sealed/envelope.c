@@ -45,10 +45,10 @@ static bool is_wanted(struct request *r)
     return wanted;
 }
 
-bool envelope_is_refused(const struct request *r, const struct buf *attr)
+bool envelope_is_refused(const struct access_bucket *bucket, const char *key,
+                         const struct buf *attr)
 {
-    const struct store_policy *p =
-        r->target != NULL ? r->target->demands : NULL;
+    const struct store_policy *p = bucket != NULL ? bucket->demands : NULL;
     struct object_facts facts;
     struct buf attrs = {0};
     bool refused = false;
@@ -61,9 +61,9 @@ bool envelope_is_refused(const struct request *r, const struct buf *attr)
     object_facts_read(attrs.data, attrs.len, &facts);
     for (size_t i = 0; i < p->count && !refused; i++) {
         const struct store_policy alone = {.rules = &p->rules[i], .count = 1};
-        refused = p->rules[i].sealing == STORE_SEALING_END_TO_END &&
-                  store_policy_unsealed(&alone, r->key, strlen(r->key),
-                                        &facts) != NULL;
+        refused =
+            p->rules[i].sealing == STORE_SEALING_END_TO_END &&
+            store_policy_unsealed(&alone, key, strlen(key), &facts) != NULL;
     }
     buf_free(&attrs);
     return refused;

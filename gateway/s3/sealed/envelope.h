@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct access_bucket;
 struct buf;
 struct meta_object;
 struct meta_upload;
@@ -29,9 +30,10 @@ void envelope_of_upload(struct request *r, const struct meta_upload *upload,
  * without the attr is read where a policy asks for it. */
 void envelope_of_copy(struct request *r, const struct meta_object *source,
                       const uint8_t *key, struct buf *attrs);
-/* On the loop of @r: returns true if a rule of end-to-end sealing refuses the
- * object for which envelope_attr has given @attr. Apply judges that again, but
- * by then the bytes are on a disk. */
-bool envelope_is_refused(const struct request *r, const struct buf *attr);
+/* Returns true if a rule of end-to-end sealing in @bucket, which may be NULL,
+ * refuses the object @key for which envelope_attr has given @attr. Apply judges
+ * that again, but by then the bytes are on a disk. It does not wait. */
+bool envelope_is_refused(const struct access_bucket *bucket, const char *key,
+                         const struct buf *attr);
 
 #endif

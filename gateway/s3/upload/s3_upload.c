@@ -343,7 +343,7 @@ bool s3_upload_check_sealing(struct s3_upload *u, const void *p, size_t len)
     envelope_attr(p, len, &u->envelope);
     /* Neither a part nor an archive need begin as its object does. */
     if (r->op == S3_OP_UploadPart || s3_snowball_asked(r) ||
-        !envelope_is_refused(r, &u->envelope)) {
+        !envelope_is_refused(r->target, r->key, &u->envelope)) {
         return true;
     }
     s3_upload_fail(u, err_set(&u->err, ERR_POLICY, "the object is not sealed"),

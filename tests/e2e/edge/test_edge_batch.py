@@ -10,7 +10,9 @@ import hashlib
 import json
 import os
 import random
+import subprocess
 import threading
+from contextlib import closing
 
 import pytest
 
@@ -181,6 +183,22 @@ def test_a_policys_key_for_a_prefix_is_taken(store, tmp_path):
         assert reply["SSEKMSKeyId"].endswith("clinic")
     finally:
         device.close()
+
+
+def demand(store, tmp_path, bucket, prefix, **privacy):
+    store.boto.create_bucket(Bucket=bucket)
+    (tmp_path / "policy").write_text(json.dumps({"version": 1, "bucket": bucket, "rules": [
+        {"name": "a", "prefix": prefix, "privacy": privacy}]}))
+    store.cli("policy", "apply", str(tmp_path / "policy"), "--ca", store.tls_ca)
+
+
+def test_what_must_be_sealed_reaches_no_disk_unsealed(store, tmp_path):
+    secret = os.urandom(16).hex().encode()
+    demand(store, tmp_path, "diaries", "pen/own/", sealing="end-to-end")
+    with closing(Device(store, "pen", "diaries")) as device:
+        assert device.batch([Item(1, "pen/own/small", secret), Item(2, "pen/own/large", secret + blob(100_000)),
+                             Item(3, "pen/open", b"x")]) == {1: RETRY, 2: RETRY, 3: STORED}
+    assert subprocess.run(["grep", "-rlF", secret.decode(), store.data], capture_output=True).stdout == b""
 
 
 def test_deletes_are_delivered_once_too(store, device):
