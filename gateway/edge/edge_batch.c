@@ -208,9 +208,11 @@ static bool judge(struct batch *b, const struct batch_object *o,
 /* ---- bytes ---- */
 
 /* What seals the bytes as the bucket has it by default, and in any case what
- * was @opened; false: it cannot be, which the reply says. */
-static bool bucket_seals(struct batch *b, const char *bucket, char *key,
-                         bool opened, struct sse **out)
+ * was @opened. A refusal, as by a disabled key, concerns this object alone. A
+ * failure of the server ends the batch with a reply, since every further object
+ * could wait for it too. */
+static int bucket_seals(struct batch *b, const char *bucket, char *key,
+                        bool opened, struct sse **out, struct err *err)
 {
     struct request *r = b->r;
     struct sse_how how;
@@ -229,8 +231,15 @@ static bool bucket_seals(struct batch *b, const char *bucket, char *key,
         mem_wipe(&how, sizeof how);
     }
     r->key = kept;
-    b->replied = !ok;
-    return ok;
+    if (ok) {
+        return 0;
+    }
+    err_set(err, ERR_PRECONDITION, "%s", r->err.text);
+    b->replied = r->status >= 500;
+    if (!b->replied) {
+        reply_forget(r);
+    }
+    return ERR_PRECONDITION;
 }
 
 /* The object's bytes; what is sealed to the cluster is opened. Returns
@@ -386,8 +395,8 @@ static int prepare_put(struct batch *b, const struct batch_object *o,
     if (rc == 0) {
         rc = check_sealing(b, o, bucket, &bytes, err);
     }
-    if (rc == 0 && !bucket_seals(b, bucket, (char *)o->key, opened, &sse)) {
-        rc = ERR_PRECONDITION;
+    if (rc == 0) {
+        rc = bucket_seals(b, bucket, (char *)o->key, opened, &sse, err);
     }
     if (rc == 0) {
         rc = store(b, o, bucket, &bytes, sse, &attrs, item, err);

@@ -201,6 +201,17 @@ def test_what_must_be_sealed_reaches_no_disk_unsealed(store, tmp_path):
     assert subprocess.run(["grep", "-rlF", secret.decode(), store.data], capture_output=True).stdout == b""
 
 
+def test_a_disabled_key_holds_up_only_its_own_objects(store, tmp_path):
+    store.cli("kms", "create", "payroll", "--ca", store.tls_ca)
+    demand(store, tmp_path, "office", "desk/pay/", sealing="cluster", key="payroll")
+    items = [Item(1, "desk/pay/1", b"x"), Item(2, "desk/other", b"x")]
+    with closing(Device(store, "desk", "office")) as device:
+        store.cli("kms", "disable", "payroll", "--ca", store.tls_ca)
+        assert device.batch(items) == {1: RETRY, 2: STORED}
+        store.cli("kms", "enable", "payroll", "--ca", store.tls_ca)
+        assert device.batch(items) == {1: STORED, 2: REPEATED}
+
+
 def test_deletes_are_delivered_once_too(store, device):
     key = f"{device.name}/gone"
     items = [Item(1, key, b"x"), Item(2, key, flags=DELETE)]
