@@ -39,6 +39,19 @@ const struct listed *listing_find(const struct listing *l,
                : NULL;
 }
 
+const struct listed *listing_newest(const struct listing *all,
+                                    enum stream_kind kind, unsigned partition)
+{
+    for (size_t i = all->count; i-- > 0;) {
+        const struct listed *s = &all->items[i];
+        if (s->name.kind == kind && s->name.partition == partition &&
+            s->finished != 0) {
+            return s;
+        }
+    }
+    return NULL;
+}
+
 static void add(struct listing *l, const struct listed *more)
 {
     size_t at = place_of(l, &more->name);

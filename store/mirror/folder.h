@@ -34,6 +34,9 @@ void listing_merge(struct listing *l, const struct listing *more);
 /* Returns NULL if no fragment was found. */
 const struct listed *listing_find(const struct listing *l,
                                   const struct stream_name *name);
+/* Returns the last such stream that has a finished fragment, or NULL. */
+const struct listed *listing_newest(const struct listing *all,
+                                    enum stream_kind kind, unsigned partition);
 void listing_free(struct listing *l);
 
 /* The caller frees the path. */

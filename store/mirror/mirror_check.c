@@ -33,6 +33,14 @@ static bool has_right_share(struct mirror *m, const struct mirror_status *s,
     return has;
 }
 
+/* A recovery passes over a base that it cannot open. But the older one that it
+ * takes instead is kept only for --gc-delay. */
+static bool has_newest_base(const struct chain *c)
+{
+    return c->base == listing_newest(&c->folders->listing, STREAM_BASE,
+                                     c->head.name.partition);
+}
+
 int mirror_check(struct mirror *m, const struct mirror_status *s,
                  unsigned partition, bool (*pace)(void *arg, uint64_t bytes),
                  void *arg, struct err *err)
@@ -76,7 +84,8 @@ int mirror_check(struct mirror *m, const struct mirror_status *s,
         c.open = open.stream.name.sequence;
         c.open_bytes = open.stream.bytes;
         chain_follow(&c);
-        if (count == 0 || !chain_is_intact(&files) || !chain_is_intact(&c) ||
+        if (count == 0 || !has_newest_base(&c) || !chain_is_intact(&files) ||
+            !chain_is_intact(&c) ||
             (c.terms.last.index < open.first &&
              c.terms.last.index < log.applied_index)) {
             rc = err_set(err, ERR_CORRUPT, "the mirror is damaged on a drive");

@@ -41,19 +41,6 @@ static unsigned number_of(const struct mirror *m, const struct mirror_part *p)
 
 /* ---- the start ---- */
 
-static const struct listed *newest(const struct listing *all,
-                                   enum stream_kind kind, unsigned partition)
-{
-    for (size_t i = all->count; i-- > 0;) {
-        const struct listed *s = &all->items[i];
-        if (s->name.kind == kind && s->name.partition == partition &&
-            s->finished != 0) {
-            return s;
-        }
-    }
-    return NULL;
-}
-
 static bool log_has(const struct mirror_part *p, struct raft_point point)
 {
     return point.term != 0 && meta_export_find(p->meta, point) == META_LOG_HAS;
@@ -82,8 +69,10 @@ void mirror_part_begin(struct mirror *m, struct mirror_part *p,
                        const struct mirror_folders *folders)
 {
     const struct listing *all = &folders->listing;
-    const struct listed *base = newest(all, STREAM_BASE, number_of(m, p));
-    const struct listed *last = newest(all, STREAM_JOURNAL, number_of(m, p));
+    const struct listed *base =
+        listing_newest(all, STREAM_BASE, number_of(m, p));
+    const struct listed *last =
+        listing_newest(all, STREAM_JOURNAL, number_of(m, p));
     uint64_t era = meta_export_era(p->meta);
     struct journal_end end;
     struct stream_head head;

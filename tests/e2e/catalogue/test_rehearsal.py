@@ -5,6 +5,7 @@ Method: bytes are changed while the server runs. They are parity, which a plain 
 import os
 import pathlib
 import re
+import shutil
 import threading
 
 import pytest
@@ -102,6 +103,24 @@ def test_damage_raises_the_alarm_and_is_mended(tmp_path, kind):
         await_success_after(s, 0)
         s.lose(0, 1)  # so the drive that was damaged is needed
         assert_has(s.start(), bodies)
+    finally:
+        s.close()
+
+
+def test_an_older_base_does_not_hide_that_the_newest_is_lost(tmp_path):
+    s = Mirrored(tmp_path, "--gc-delay", "1h", "--partitions", "1")
+    try:
+        await_one_base(s)
+        s.stop()
+        shutil.rmtree(f"{s.drives[5]}/catalogue")
+        s.start().await_well()
+        _, newest = fragments(s.drives[0], "base")
+        for drive in s.drives[:3]:
+            with open(f"{drive}/catalogue/{newest}", "r+b") as file:
+                file.write(b"damage")
+        said = rehearse(s)
+        assert said.returncode == 1 and "damaged" in said.stderr, said
+        await_success_after(s, 0)
     finally:
         s.close()
 
