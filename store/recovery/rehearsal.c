@@ -38,6 +38,9 @@ static struct {
     struct store *store;
     struct job *job;
     uint64_t setup, again_ms, unpaced_bytes;
+    /* The week counts from the last rehearsal, even if that had nothing to
+     * read. After a start, this is the time of the last success. */
+    uint64_t ended_ms;
     unsigned fails;
     /* Any thread. The last command's rehearsal runs until @done is @asked. */
     atomic_ullong succeeded_ms, asked, done;
@@ -200,11 +203,12 @@ static uint64_t rehearse_round(void *store)
     due = r.setup != 0 ? setup != r.setup
                        : now_ms >= r.store->start_ms + FIRST_MS;
     due |= r.fails > 0 ||
-           (r.succeeded_ms != 0 && clock_real_ms() - r.succeeded_ms >= WEEK_MS);
+           (r.ended_ms != 0 && clock_real_ms() - r.ended_ms >= WEEK_MS);
     if (asked != r.done || job_is_requested(r.job) ||
         (due && now_ms >= r.again_ms)) {
         int rc = rehearse(&err);
         r.setup = setup;
+        r.ended_ms = clock_real_ms();
         pthread_mutex_lock(&r.mutex);
         r.failure = asked == r.done ? r.failure
                     : rc != 0       ? err
@@ -220,6 +224,7 @@ static void *rehearse_open(void *store, struct job *job)
     r.store = store;
     r.job = job;
     note_success(false);
+    r.ended_ms = r.succeeded_ms;
     return store;
 }
 

@@ -12,7 +12,7 @@ import pytest
 
 from rig.storage.following import PLACE, add_remote, await_copy, chains, versions
 from rig.storage.mirrored import NO_MIRROR, Mirrored, await_one_base, fragments
-from rig.storage.mistakes import alarms, assert_has, fill, status
+from rig.storage.mistakes import alarms, assert_has, fill, let_jobs_run, status
 from rig.util import eventually
 
 
@@ -123,6 +123,18 @@ def test_an_older_base_does_not_hide_that_the_newest_is_lost(tmp_path):
         await_success_after(s, 0)
     finally:
         s.close()
+
+
+def test_a_server_with_nothing_to_read_runs_its_key_command_once_a_week(make_server, tmp):
+    runs, command = pathlib.Path(tmp, "runs"), pathlib.Path(tmp, "command")
+    command.write_text(f"#!/bin/sh\necho >> {runs}\necho {os.urandom(32).hex()}\n")
+    command.chmod(0o700)
+    s = make_server(*NO_MIRROR, "--master-key-command", str(command), "--master-key-check", "1h")
+    s.stop()
+    pathlib.Path(s.data, "rehearsed").write_text("1000\n")  # from when it had a mirror
+    runs.unlink()
+    let_jobs_run(s.start(), ("rehearse",))
+    assert runs.read_text().count("\n") == 2  # the start, and one rehearsal
 
 
 def test_a_damaged_followed_copy_is_replaced(make_server, tmp):
