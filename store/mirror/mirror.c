@@ -23,9 +23,7 @@
 #define GLANCE_MS 200
 #define LOOK_MS 1000
 #define SYNC_MS 500
-/* The default of --gc-delay. Nobody stops a store and goes back in so short a
- * time, so no older base is kept for it. */
-#define SHORT_WINDOW_MS 60000
+#define SHORT_WINDOW_MS 60000 /* the default of --gc-delay */
 
 static const struct alarm_kind mirror_alarm = {
     "catalogue-mirror",
@@ -286,9 +284,19 @@ static void destroy(struct mirror *m, const struct mirror_facts *facts,
     }
 }
 
-static void destroy_old(struct mirror *m)
+/* Returns for how long older bases are kept. A short --gc-delay serves only to
+ * undo a deletion, so it counts only while deleted data waits on the drives. */
+static uint64_t window_ms(const struct mirror *m)
 {
     uint64_t delay_ms = m->store->options->gc_delay_ms;
+    struct meta_stats stats;
+
+    meta_stats(m->store->meta, &stats);
+    return delay_ms > SHORT_WINDOW_MS || stats.garbage > 0 ? delay_ms : 0;
+}
+
+static void destroy_old(struct mirror *m)
+{
     struct mirror_line *lines = mem_calloc(m->part_count, sizeof *lines);
     struct doom doom = {{0}, {0}};
     struct mirror_facts facts = {
@@ -299,7 +307,7 @@ static void destroy_old(struct mirror *m)
         .stores_key = !root_source_is_provided(m->store),
         .shares = is_shared(m) ? &m->shares : NULL,
         .now_ms = clock_real_ms(),
-        .window_ms = delay_ms > SHORT_WINDOW_MS ? delay_ms : 0,
+        .window_ms = window_ms(m),
         .may_delete = true};
 
     for (unsigned i = 0; i < m->part_count; i++) {

@@ -365,6 +365,22 @@ def test_a_mistaken_removal_is_undone_from_the_drives(store):
     assert_has(s.start(), bodies)
 
 
+def test_a_new_base_leaves_the_way_back_to_deleted_data_with_the_default_delay(store):
+    s = store("--partitions", "1")
+    base, bodies = await_one_base(s), fill(s, "k", 2)
+    before = moment()
+    s.cli("rm", "-r", "s3://bkt")
+    with frozen(s):
+        shutil.rmtree(f"{s.drives[5]}/catalogue")
+    eventually(lambda: set(fragments(s.drives[5], "base")) - {base})
+    s.cli("job", "run", "mirror", "--wait")
+    s.await_well()
+    s.stop()
+    said = restore(s, "--force", "--until", before)
+    assert said.returncode == 0, said
+    assert_has(s.start(), bodies)
+
+
 def test_earlier_states_are_rebuilt_on_new_drives(store):
     s = store("--gc-delay", "1h", "--partitions", "1")
     s.await_well()
