@@ -31,7 +31,8 @@ enum edge_key_state cluster_recipient_find(struct store *store, const char *ids,
         struct seal_recipient r;
         uint8_t key[MASTER_KEY];
 
-        if (master_keys_derive_own(store, number, false, INFO, key, NULL) != 0) {
+        if (master_keys_derive_own(store, number, false, INFO, key, NULL) !=
+            0) {
             if (*number == 0) {
                 return EDGE_KEY_UNAVAILABLE;
             }

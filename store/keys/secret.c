@@ -60,8 +60,7 @@ int secret_seal(struct store *store, const char *purpose, const char *owner,
 {
     uint8_t key[MASTER_KEY];
     uint32_t number = 0;
-    int rc =
-        master_keys_derive_own(store, &number, true, purpose, key, err);
+    int rc = master_keys_derive_own(store, &number, true, purpose, key, err);
 
     if (rc == 0) {
         seal_with(key, number, owner, secret, out);
@@ -134,8 +133,8 @@ int secret_encrypt(struct store *store, enum meta_secret_kind kind,
         return err_set(err, ERR_BAD_INPUT, "secret: is longer than %d bytes",
                        PLAIN_MAX);
     }
-    if (master_keys_derive_own(store, &number, false, kinds[kind].purpose, key, err) !=
-        0) {
+    if (master_keys_derive_own(store, &number, false, kinds[kind].purpose, key,
+                               err) != 0) {
         return err_wrap(err, ERR_UNAVAILABLE, "the secret cannot be encrypted");
     }
     seal_with(key, number, name, secret, &sealed);
@@ -183,8 +182,8 @@ int secret_read(struct store *store, enum meta_secret_kind kind,
         return 0;
     }
     rc = parse(stored, &s)
-             ? master_keys_derive_own(store, &s.number, false, kinds[kind].purpose,
-                                      key, err)
+             ? master_keys_derive_own(store, &s.number, false,
+                                      kinds[kind].purpose, key, err)
              : err_set(err, ERR_MISMATCH, "it is damaged");
     if (rc == 0) {
         rc = open_with(key, name, s.bytes, s.len, out->text, err);

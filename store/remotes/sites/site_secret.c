@@ -126,14 +126,16 @@ static int seen_key(struct store *store, uint8_t key[MASTER_KEY],
 {
     uint32_t newest = 0, number = 1;
 
-    if (master_keys_derive_own(store, &newest, false, SEEN_PURPOSE, key, err) != 0) {
+    if (master_keys_derive_own(store, &newest, false, SEEN_PURPOSE, key, err) !=
+        0) {
         return ERR_UNAVAILABLE;
     }
     while (number < newest &&
            !master_keys_is_readable(store, MASTER_S3, number)) {
         number++;
     }
-    return master_keys_derive_own(store, &number, false, SEEN_PURPOSE, key, err);
+    return master_keys_derive_own(store, &number, false, SEEN_PURPOSE, key,
+                                  err);
 }
 
 /* Returns a value that is not a digest unchanged. */

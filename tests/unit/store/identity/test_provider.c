@@ -107,10 +107,10 @@ static void a_sign_out_outlasts_its_session(void **state)
     "fslzPgYAGhguhX4iU88PjhXfkRhvpdBjne6jH8DBHxs\","                          \
     "\"y\":\"adc5QKAP7lIF0NtUdn-ur4uWaKpAC9x7wE1hLF-b-dw\"}]}"
 /* Another key with the id "a": the curve's base point. */
-#define EARLIER_KEY_SET \
+#define EARLIER_KEY_SET                                                       \
     "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{\"keys\":[{\"kty\":\"EC\"," \
-    "\"crv\":\"P-256\",\"kid\":\"a\"," \
-    "\"x\":\"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY\"," \
+    "\"crv\":\"P-256\",\"kid\":\"a\","                                        \
+    "\"x\":\"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY\","                  \
     "\"y\":\"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU\"}]}"
 #define TOKEN                                     \
     "eyJhbGciOiJFUzI1NiJ9.e30."                   \
