@@ -117,13 +117,13 @@ static int name_parts(struct iam_record *record, void *import_item,
                : 0;
 }
 
-/* mc has attached these in the place of parts that MinIO no longer gives. */
+/* mc has attached these in the place of the former import's parts. Even one
+ * whose name MinIO still gives may allow what MinIO has since taken away. */
 static void detach_former_parts(struct iam_record *record)
 {
     for (size_t i = record->attached.count; i-- > 0;) {
         const struct iam_entry *policy = &record->attached.entries[i];
-        if (strcmp(policy->text, IAM_IMPORTED) == 0 &&
-            !minio_parts_have(record, name_last(policy->name))) {
+        if (strcmp(policy->text, IAM_IMPORTED) == 0) {
             iam_list_remove(&record->attached, policy->name);
         }
     }

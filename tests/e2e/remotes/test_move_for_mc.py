@@ -163,6 +163,14 @@ def test_an_import_takes_away_what_stands_for_a_part_that_minio_has_detached(sto
     assert [name for name in users if can(store, name)[1]] == ["stays", "local"]
 
 
+def test_an_import_narrows_a_part_that_a_script_has_attached_again(store, tmp_path):
+    move(store, tmp_path, users={"narrowed": "duty"}, policies={"duty": POLICIES["write"]})
+    create(store, "duty", POLICIES["write"])
+    assert attach(store, "duty", user="narrowed").status == 200
+    move(store, tmp_path, users={"narrowed": "duty"}, policies={"duty": POLICIES["read"]})
+    assert (shown(store, "narrowed"), can(store, "narrowed")) == ("duty", [True, False])
+
+
 def test_creating_the_same_policy_changes_no_part_and_the_parts_keep_it_in_use(store, tmp_path):
     parts = {"all": MIGHTY, "bar": policy({"Effect": "Deny", "Action": ["*"], "Resource": ["arn:aws:s3:::photos/b"]}),
              "idle": policy({"Effect": "Allow", "Action": ["admin:ServerInfo"]})}
