@@ -22,6 +22,7 @@
 
 #define NAME_MARKS "+=,.@_-$" /* those of IAM, and one more */
 #define BY_IMPORT "import"    /* the text of IAM_DISABLED */
+#define CHANGING "changing"   /* stands for a digest, and equals none */
 
 /* ---- what users and groups share ---- */
 
@@ -393,6 +394,19 @@ static int add_main_key(const struct entity *user, struct err *err)
     return rc;
 }
 
+/* From here on the user has neither the former rights nor the new ones. So if
+ * this import fails, the next sets all of them, whichever export it has. */
+static int begin_change(struct iam_record *record, void *unused,
+                        struct err *err)
+{
+    int rc = disable(record, unused, err);
+
+    if (rc != 0 || iam_list_find(&record->about, IAM_IMPORTED_RIGHTS) == NULL) {
+        return rc;
+    }
+    return note(record, IAM_IMPORTED_RIGHTS, CHANGING, err);
+}
+
 /* The user is disabled while its rights change, because half of them may allow
  * more than all. A key that was removed here does not come back. */
 static int put_user(struct entity *user, const struct main_key *own,
@@ -415,7 +429,7 @@ static int put_user(struct entity *user, const struct main_key *own,
     if (rc != 0 || item->check) {
         return rc;
     }
-    if (!has_rights(user) && (rc = store_with(user, disable, err)) == 0) {
+    if (!has_rights(user) && (rc = store_with(user, begin_change, err)) == 0) {
         rc = set_groups(user, err);
     }
     if (rc == 0 && needs_key) {

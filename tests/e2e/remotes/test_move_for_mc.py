@@ -171,6 +171,17 @@ def test_an_import_narrows_a_part_that_a_script_has_attached_again(store, tmp_pa
     assert (shown(store, "narrowed"), can(store, "narrowed")) == ("duty", [True, False])
 
 
+def test_a_failed_change_of_groups_does_not_outlast_the_next_import(store, tmp_path):
+    export = {"users": {"hal": "write"}, "groups": {"guarded": "guard"}}
+    move(store, tmp_path, **export)
+    groups = {f"many{n}": {"status": "enabled", "members": ["hal"]} for n in range(11)}
+    (tmp_path / "groups.json").write_text(json.dumps(groups | {"guarded": {"status": "enabled", "members": []}}))
+    assert store.cli("move", "--users", tmp_path, "--source", tmp_path.name, check=False).returncode == 1
+    assert can(store, "hal") == [False, False]
+    move(store, tmp_path, **export)
+    assert can(store, "hal") == [True, False]
+
+
 def test_creating_the_same_policy_changes_no_part_and_the_parts_keep_it_in_use(store, tmp_path):
     parts = {"all": MIGHTY, "bar": policy({"Effect": "Deny", "Action": ["*"], "Resource": ["arn:aws:s3:::photos/b"]}),
              "idle": policy({"Effect": "Allow", "Action": ["admin:ServerInfo"]})}
