@@ -122,9 +122,13 @@ static bool is_empty(const struct json_node *policy)
     if (version != NULL && version->text[0] != '\0') {
         return false;
     }
+    for (const struct json_node *m = policy->first; m != NULL; m = m->next) {
+        if (m->first != NULL) { /* statements under any name */
+            return false;
+        }
+    }
     return all == NULL ? policy->count == 0
-                       : all->kind == JSON_NULL ||
-                             (all->kind == JSON_ARRAY && all->count == 0);
+                       : all->kind == JSON_NULL || all->kind == JSON_ARRAY;
 }
 
 /* As in MinIO, only a policy with neither a version nor statements removes the

@@ -106,6 +106,15 @@ def test_the_listed_policies_can_be_copied_and_detached_and_an_inline_deny_stays
         root("DELETE", "remove-user", accessKey=name)
 
 
+def test_misplaced_statements_do_not_make_a_key_without_a_policy(store, root):
+    add_user(store, root, "kit", "readwrite")
+    root.send("PUT", "add-service-account", {
+        "targetUser": "kit", "accessKey": "kit-key", "secretKey": "kit-secret",
+        "policy": {"Statement": [], "Statements": READ["Statement"]}})
+    assert Admin(store, "kit-key", "kit-secret").can() == NOTHING
+    root("DELETE", "remove-user", accessKey="kit")
+
+
 def test_a_group(store, root):
     bob = add_user(store, root, "bob")
     assert root.refusal("PUT", "update-group-members", {
