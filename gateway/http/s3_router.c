@@ -334,16 +334,23 @@ const char *s3_route_absent_service(const char *authorization)
 
 /* ---- names ---- */
 
+/* Returns the length of a host's name without its port, and without the final
+ * dot of a fully qualified name. */
+static size_t name_length(const char *host)
+{
+    size_t len = strcspn(host, ":");
+
+    return len > 0 && host[len - 1] == '.' ? len - 1 : len;
+}
+
 /* Is the host @domain, or below it? Gives how many bytes of its name stand in
  * front of the dot. */
 static bool is_within(const char *host, const char *domain, size_t *front)
 {
-    size_t len = strcspn(host, ":");
-    size_t domain_len = strcspn(domain, ":");
+    size_t len = name_length(host), domain_len;
 
-    if (len > 0 && host[len - 1] == '.') { /* a fully qualified name */
-        len--;
-    }
+    domain += domain[0] == '.'; /* as one writes it for nginx */
+    domain_len = name_length(domain);
     if (domain_len == 0 || len < domain_len ||
         strncasecmp(host + len - domain_len, domain, domain_len) != 0) {
         return false;

@@ -409,6 +409,8 @@ static void a_host_names_a_bucket_in_front_of_the_domain(void **state)
     strcpy(host + 64, ".s3.test");
     assert_false(s3_host_bucket(host, "s3.test", bucket));
     assert_true(s3_host_bucket(host + 1, "s3.test", bucket));
+    assert_true(s3_host_bucket(host + 1, "s3.test.", bucket));
+    assert_true(s3_host_bucket(host + 1, ".s3.test.:9000", bucket));
     assert_int_equal(strlen(bucket), META_BUCKET_MAX);
 }
 
