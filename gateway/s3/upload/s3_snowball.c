@@ -270,23 +270,27 @@ static int move(struct snowball *s, const struct tar_member *m,
     return rc;
 }
 
-/* Appends what the member's first bytes say of its sealing. */
+/* Appends what the member's first bytes say of its sealing. Returns ERR_POLICY
+ * if a rule refuses that for @key, before any of the bytes are stored. */
 static int put_envelope(struct snowball *s, const struct tar_member *m,
-                        struct buf *attrs, struct err *err)
+                        const char *key, struct buf *attrs, struct err *err)
 {
     size_t len =
         m->size < SEAL_OPENING_MAX ? (size_t)m->size : SEAL_OPENING_MAX;
     const uint8_t *p = NULL;
-    int rc;
+    struct buf envelope = {0};
+    int rc = len > 0 ? fetch(s, m->offset, len, &p, err) : 0;
 
     _Static_assert(SEAL_OPENING_MAX <= WINDOW, "the window holds an opening");
-    if (len == 0) {
-        return 0;
+    if (rc == 0 && len > 0) {
+        envelope_attr(p, len, &envelope);
     }
-    rc = fetch(s, m->offset, len, &p, err);
-    if (rc == 0) {
-        envelope_attr(p, len, attrs);
+    if (rc == 0 && envelope_is_refused(s->r->target, key, &envelope)) {
+        rc = err_set(err, ERR_POLICY, "the file is not sealed");
+        log_member(s->r, key, rc);
     }
+    buf_append(attrs, envelope.data, envelope.len);
+    buf_free(&envelope);
     return rc;
 }
 
@@ -306,10 +310,10 @@ static int prepare(struct snowball *s, const struct tar_member *m,
     if (*replied) {
         return ERR_PRECONDITION;
     }
-    rc = move(s, m, item, err);
+    put_attrs(s, item->move.sse, &attrs);
+    rc = put_envelope(s, m, item->key, &attrs, err);
     if (rc == 0) {
-        put_attrs(s, item->move.sse, &attrs);
-        rc = put_envelope(s, m, &attrs, err);
+        rc = move(s, m, item, err);
     }
     if (rc != 0) {
         buf_free(&attrs);

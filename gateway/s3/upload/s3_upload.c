@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/rng.h"
 #include "base/text.h"
 #include "crypto/requests/aws_chunked.h"
 #include "gateway/gateway_internal.h"
@@ -133,10 +134,28 @@ static void choose_inline(struct s3_upload *u)
     }
 }
 
+/* An archive waits on the drives until its files are judged, and a rule may
+ * forbid them to be there in plain form (P7). So it is encrypted with a key
+ * that only this request ever has. */
+static bool hide_archive(struct s3_upload *u)
+{
+    struct sse_how how = {.kind = SSE_C};
+
+    if (u->sse != NULL || u->declared <= META_INLINE_MAX ||
+        !s3_snowball_asked(u->request)) {
+        return true;
+    }
+    u->is_hidden = true;
+    rng_bytes(how.client, sizeof how.client);
+    return request_ok(
+        u->request,
+        sse_make(u->store, &how, false, NULL, &u->sse, &u->request->err), NULL);
+}
+
 /* Returns false if an error reply was sent. */
 static bool ask_catalogue(struct s3_upload *u)
 {
-    return s3_sse_new(u->request, &u->sse) &&
+    return s3_sse_new(u->request, &u->sse) && hide_archive(u) &&
            (!u->ask_room || s3_room_check(u->request, u->declared));
 }
 
@@ -336,13 +355,27 @@ static bool hand_over(struct s3_upload *u, struct workers *workers,
     return false;
 }
 
+/* Only the first part begins as its object does, and its recipients are left to
+ * the completion. The files of an archive are judged one by one. */
+static bool can_judge_sealing(const struct s3_upload *u)
+{
+    const struct request *r = u->request;
+    uint64_t number;
+
+    if (r->op != S3_OP_UploadPart) {
+        return !s3_snowball_asked(r);
+    }
+    return u->envelope.len == 0 &&
+           text_u64(request_param_text(r, "partNumber"), &number) &&
+           number == 1;
+}
+
 bool s3_upload_check_sealing(struct s3_upload *u, const void *p, size_t len)
 {
     const struct request *r = u->request;
 
     envelope_attr(p, len, &u->envelope);
-    /* Neither a part nor an archive need begin as its object does. */
-    if (r->op == S3_OP_UploadPart || s3_snowball_asked(r) ||
+    if (!can_judge_sealing(u) ||
         !envelope_is_refused(r->target, r->key, &u->envelope)) {
         return true;
     }
@@ -616,7 +649,7 @@ bool s3_upload_check_digests(struct s3_upload *u)
         s3_upload_fail(u, rc, error);
         return false;
     }
-    if (u->sse != NULL) {
+    if (u->sse != NULL && !u->is_hidden) {
         sse_etag(u->sse, md5, u->etag);
     } else {
         text_hex(md5, sizeof md5, u->etag);

@@ -46,6 +46,7 @@ struct s3_upload {
     struct s3_form_limits limits; /* of what its file may have */
     bool form_ended;
     struct sse *sse;  /* NULL: not sealed */
+    bool is_hidden;   /* @sse is our own, and the client knows nothing of it */
     bool ask_sse;     /* is it to be? A worker asks, before the first byte */
     bool ask_room;    /* ... and whether a limit leaves room for it */
     bool sse_refused; /* and it replied */

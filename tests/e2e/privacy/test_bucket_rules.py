@@ -383,7 +383,7 @@ def test_what_must_come_sealed_does_so_to_whom_is_named(s3, server, bucket,
              for n, body in ((1, sealed(owner)), (2, b"plain"), (3, sealed(owner)))]
     with refused(403, "AccessDenied"):
         s3.complete_multipart_upload(**which, MultipartUpload={"Parts": parts[1:2]})
-    s3.upload_part(**which, PartNumber=1, Body=b"plain")
+    s3.upload_part(**which, PartNumber=1, Body=sealed(other))
     s3.complete_multipart_upload(**which, MultipartUpload={"Parts": parts[2:]})
 
 
@@ -570,6 +570,13 @@ def test_every_partition_of_the_catalogue_obeys(make_server, tmp_path):
 
 
 AGE_FILE = b"age-encryption.org/v1\n" + bytes(5000)
+EXTRACT = {"x-amz-meta-snowball-auto-extract": "true"}
+
+
+def tar_of(name, body):
+    member = tarfile.TarInfo(name)
+    member.size = len(body)
+    return member.tobuf() + body + bytes(-len(body) % 512 + 1024)
 
 
 def demand_end_to_end(server, bucket, tmp_path):
@@ -585,6 +592,14 @@ def test_a_plain_upload_is_refused_before_it_reaches_a_disk(make_server, bucket_
     for count in (1, 10000):  # for the catalogue, and for the drives
         reply = server.raw().put(bucket, "sealed/k", secret * count)
         assert reply.status == 403 and b"end-to-end by rule a" in reply.body
+        first_part = {"uploadId": create(server.raw(), bucket, "sealed/k"), "partNumber": "1"}
+        reply = server.raw().request("PUT", bucket, "sealed/k", first_part, body=secret * count)
+        assert reply.status == 403 and b"end-to-end by rule a" in reply.body
+        tar = tar_of("sealed/member", secret * count)
+        reply = server.raw().put(bucket, "tar", tar, EXTRACT)
+        assert reply.status == 403 and b"sealed" in reply.body
+        reply = server.raw().put(bucket, "tar", tar, {**EXTRACT, "x-amz-meta-snowball-ignore-errors": "true"})
+        assert (reply.headers["x-godwit-skipped"], reply.headers["etag"]) == ("1", etag(tar))
     assert not files_holding(server.data, [secret])
     assert server.raw().put(bucket, "other", secret).status == 200
 
@@ -603,7 +618,4 @@ def test_a_sealed_object_is_recognized_however_it_came(raw, server, bucket, tmp_
         assert raw.put(bucket, "sealed/copy", headers={"x-amz-copy-source": f"{bucket}/outside"}).status == 200
     raw.put(bucket, "plain", b"words")
     assert b"end-to-end" in raw.put(bucket, "sealed/copy", headers={"x-amz-copy-source": f"{bucket}/plain"}).body
-    member = tarfile.TarInfo("sealed/member")
-    member.size = len(AGE_FILE)
-    tar = member.tobuf() + AGE_FILE + bytes(-len(AGE_FILE) % 512 + 1024)
-    assert raw.put(bucket, "sealed/tar", tar, {"x-amz-meta-snowball-auto-extract": "true"}).status == 200
+    assert raw.put(bucket, "sealed/tar", tar_of("sealed/member", AGE_FILE), EXTRACT).status == 200
