@@ -68,9 +68,23 @@ static bool parse_length(struct request *r, struct s3_upload *u)
     return true;
 }
 
+/* A body in HTTP chunks has no length of its own, so it must have the one that
+ * its Content-Range gives the object. */
+static void take_length_of_range(struct s3_upload *u, const char *range)
+{
+    const char *slash = strchr(range, '/');
+    uint64_t bytes;
+
+    if (u->no_length && slash != NULL && text_u64(slash + 1, &bytes) &&
+        bytes <= u->declared) {
+        u->declared = bytes;
+        u->no_length = false;
+    }
+}
+
 /* Refuses a body whose own headers say that it is not the whole, plain payload.
  * To store it as it came would give a damaged object with a success. */
-static bool is_payload(struct request *r, const struct s3_upload *u)
+static bool is_payload(struct request *r, struct s3_upload *u)
 {
     const char *range = request_header(r, "content-range");
     const char *encoding = request_header(r, "content-encoding");
@@ -88,6 +102,7 @@ static bool is_payload(struct request *r, const struct s3_upload *u)
     if (range == NULL || r->op != S3_OP_PutObject) {
         return true;
     }
+    take_length_of_range(u, range);
     snprintf(whole, sizeof whole, "bytes 0-%lld/%lld",
              (long long)u->declared - 1, (long long)u->declared);
     return strcmp(range, whole) == 0 ||

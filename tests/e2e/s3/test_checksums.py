@@ -3,6 +3,8 @@ nothing. Method: every algorithm in a header and in a trailer, right, wrong and
 malformed; aws-chunked bodies of all three kinds made by hand."""
 import base64
 import concurrent.futures
+from contextlib import closing
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -318,3 +320,19 @@ def test_a_body_that_is_not_the_plain_and_whole_object_is_refused(raw, bucket):
     assert raw.get(bucket, "k").body == b"whole"
     # A proxy that has removed the framing may leave its headers.
     assert raw.put(bucket, "k", b"plain", framed, payload=UNSIGNED).status == 200
+
+
+def test_a_range_of_the_whole_object_gives_a_chunked_body_its_length(raw, s3, bucket):
+    url = urlsplit(s3.generate_presigned_url("put_object", {"Bucket": bucket, "Key": "k"}))
+
+    def put(body, stated):
+        with closing(raw.connect()) as connection:
+            connection.request("PUT", f"{url.path}?{url.query}", iter([body]), {"Content-Range": stated})
+            return connection.getresponse().status
+
+    for size in 5, 20000:
+        whole = f"bytes 0-{size - 1}/{size}"
+        assert put(b"a" * size, whole) == 200
+        assert [put(b"b" * n, whole) for n in (size - 1, size + 1)] == [400, 400]
+        assert put(b"b" * size, f"bytes 0-{size - 1}/{2 * size}") == 501
+        assert raw.get(bucket, "k").body == b"a" * size
