@@ -204,12 +204,13 @@ static bool add_header(struct request *r, const char *name, const char *value)
     return true;
 }
 
-/* Of the request's own headers only those stay that are about the transfer. */
+/* Of the request's own headers only those stay that are about the transfer,
+ * and the conditions, which can only prevent the write. */
 static void drop_headers(struct request *r)
 {
     static const char *const stay[] = {
-        "host",       "origin",     "expect",  "content-length",
-        "connection", "user-agent", "referer", NULL};
+        "host",       "origin",  "expect",   "content-length", "connection",
+        "user-agent", "referer", "if-match", "if-none-match",  NULL};
     size_t count = 0;
 
     for (size_t i = 0; i < r->header_count; i++) {

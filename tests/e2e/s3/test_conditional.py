@@ -11,7 +11,7 @@ import pytest
 from rig import as_program
 from rig.s3.multipart_calls import complete, create
 from rig.s3.s3http import S3
-from rig.util import blob, etag
+from rig.util import blob, etag, need, run
 
 LOST = (409, 412)
 
@@ -206,3 +206,12 @@ def test_a_copy_in_place_undoes_no_write_and_no_deletion(raw, bucket, newer):
         assert copy.getresponse().status in ((200,) if newer else (200, 404))
     reply = raw.get(bucket, "k")
     assert reply.body == newer if newer else reply.status == 404
+
+
+def test_a_form_obeys_the_condition_in_its_header(s3, bucket):
+    post = s3.generate_presigned_post(bucket, "k")
+    command = [need("curl"), "-sS", "-w", "%{http_code}", "-H", "If-None-Match: *"]
+    for name, value in post["fields"].items():
+        command += ["-F", f"{name}={value}"]
+    assert [run(*command, "-F", f"file={text}", post["url"]).stdout[-3:] for text in "ab"] == ["204", "412"]
+    assert s3.get_object(Bucket=bucket, Key="k")["Body"].read() == b"a"
