@@ -569,6 +569,28 @@ static bool needs_guard(const struct object_copy *c)
            (own->if_match == NULL || strcmp(own->if_match, "*") == 0);
 }
 
+static bool is_same(const void *a, size_t a_len, const void *b, size_t b_len)
+{
+    return a_len == b_len && (a_len == 0 || memcmp(a, b, a_len) == 0);
+}
+
+/* The guard compares only ETags, which new tags and metadata do not change.
+ * Returns true unless the source is still described as when it was read. */
+static bool is_outdated(const struct object_copy *c)
+{
+    const struct source *s = &c->source;
+    const struct meta_object *then = &s->object;
+    struct meta_object now = {0};
+    bool same =
+        meta_version_get(c->request->store->meta, s->bucket, s->key, s->which,
+                         false, &now, NULL) == 0 &&
+        is_same(now.attrs, now.attrs_len, then->attrs, then->attrs_len) &&
+        is_same(now.tags, now.tags_len, then->tags, then->tags_len);
+
+    meta_object_free(&now);
+    return !same;
+}
+
 /* Name what was moved. */
 static int propose_moved(struct object_copy *c, const struct s3_move *m,
                          const char *etag, const struct buf *attrs,
@@ -625,7 +647,10 @@ static bool rewrite_or_retry(struct object_copy *c)
         return false;
     }
     rc = s3_move_bytes(&m, &err);
-    if (rc == 0) {
+    if (rc == 0 && is_in_place(c) && is_outdated(c)) {
+        rc = ERR_PRECONDITION;
+        replaced = true;
+    } else if (rc == 0) {
         copy_attrs(c, m.kind, summed ? m.value : NULL, &attrs);
         rc = propose_moved(c, &m, etag, &attrs, &err);
         replaced = rc == ERR_PRECONDITION && needs_guard(c);

@@ -215,3 +215,15 @@ def test_a_form_obeys_the_condition_in_its_header(s3, bucket):
         command += ["-F", f"{name}={value}"]
     assert [run(*command, "-F", f"file={text}", post["url"]).stdout[-3:] for text in "ab"] == ["204", "412"]
     assert s3.get_object(Bucket=bucket, Key="k")["Body"].read() == b"a"
+
+
+def test_a_copy_in_place_keeps_tags_that_are_set_meanwhile(raw, bucket):
+    raw.put(bucket, "k", bytes(32 << 20), {"x-amz-tagging": "a=old"})
+    headers = raw.signed_head("PUT", f"/{bucket}/k", [("x-amz-copy-source", f"{bucket}/k"),
+                                                      ("x-amz-server-side-encryption", "AES256")])
+    with closing(raw.connect()) as copy:
+        copy.request("PUT", f"/{bucket}/k", headers=dict(headers))
+        raw.head(bucket, "k")  # gives the copy a start
+        assert raw.request("DELETE", bucket, "k", {"tagging": ""}).status == 204
+        assert copy.getresponse().status == 200
+    assert b"old" not in raw.request("GET", bucket, "k", {"tagging": ""}).body
