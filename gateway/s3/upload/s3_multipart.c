@@ -7,8 +7,8 @@
  * one was replaced meanwhile.
  *
  * A client that did not get the answer sends the completion again, and the
- * upload is gone: when the object has the very ETag that the list makes, and is
- * no older than the upload, the answer is given again.
+ * upload is gone: when the object has the very ETag that the list makes, and
+ * was made by that upload, the answer is given again.
  *
  * Source: AWS S3 API Reference, CreateMultipartUpload, ListParts,
  * CompleteMultipartUpload, AbortMultipartUpload; "Checking object integrity for
@@ -59,6 +59,7 @@
 #define PAGE_MAX 1000
 #define ALGORITHM "x-amz-checksum-algorithm"
 #define TYPE "x-amz-checksum-type"
+#define MADE_BY S3_ATTRS_HIDDEN "upload"
 #define COMPOSITE "COMPOSITE"
 #define FULL_OBJECT "FULL_OBJECT"
 
@@ -124,14 +125,24 @@ static void make_id(struct request *r, uint8_t id[META_UPLOAD_ID])
     meta_mark_upload(r->store->meta, r->bucket, r->key, id);
 }
 
-static uint64_t time_of_id(const uint8_t id[META_UPLOAD_ID])
+/* May the upload @id have made @o? An object that does not name its upload is
+ * judged by its age. A reseal leaves the name of the first upload. */
+static bool is_made_by(const struct request *r, const struct meta_object *o,
+                       const uint8_t id[META_UPLOAD_ID])
 {
+    char *maker = s3_attrs_get(o->attrs, o->attrs_len, MADE_BY);
+    char hex[2 * META_UPLOAD_ID + 1];
     uint64_t ms = 0;
+    bool is;
 
     for (int i = 0; i < 6; i++) {
         ms = ms << 8 | id[1 + i];
     }
-    return ms;
+    is = maker == NULL || s3_reseal_asked(r)
+             ? o->modified_ms >= ms
+             : strcmp(maker, text_hex(id, META_UPLOAD_ID, hex)) == 0;
+    free(maker);
+    return is;
 }
 
 void s3_create_upload(struct request *r)
@@ -459,7 +470,7 @@ static bool wanted_etag(const struct completion *c,
 
 /* The upload is gone (@gone says so). Did this very list make the object? Then
  * the client lost the answer and asks again, or asks twice at once; conditions
- * were judged when it was made. An older object with the same bytes lacks the
+ * were judged when it was made. Another object with the same bytes lacks the
  * upload's metadata and locks, but a replica has its source's date. */
 static void reply_again(struct completion *c, const struct err *gone)
 {
@@ -475,7 +486,7 @@ static void reply_again(struct completion *c, const struct err *gone)
         meta_object_get(r->store->meta, r->bucket, r->key, false, &o, NULL) !=
             0 ||
         strcmp(o.etag, etag) != 0 ||
-        (o.modified_ms < time_of_id(c->id) && !s3_is_replica(r))) {
+        !(s3_is_replica(r) || is_made_by(r, &o, c->id))) {
         reply_err(r, ERR_NO_UPLOAD, gone);
     } else {
         type = s3_attrs_get(o.attrs, o.attrs_len, TYPE);
@@ -721,7 +732,7 @@ static void propose_object(struct completion *c,
     const char *value = c->value[0] != '\0' ? c->value : NULL;
     const char *type = c->object.composite ? COMPOSITE : FULL_OBJECT;
     struct command_part *parts = mem_calloc(c->wanted.count, sizeof *parts);
-    char computed[META_ETAG_MAX + 1];
+    char computed[META_ETAG_MAX + 1], hex[2 * META_UPLOAD_ID + 1];
     const char *etag;
     bool encoded;
     int rc;
@@ -739,6 +750,7 @@ static void propose_object(struct completion *c,
         s3_attrs_add(&attrs, s3_checksum_header(c->object.kind), value);
         s3_attrs_add(&attrs, TYPE, type);
     }
+    s3_attrs_add(&attrs, MADE_BY, text_hex(c->id, META_UPLOAD_ID, hex));
     envelope_of_upload(r, &c->upload, &c->wanted.parts[0], &attrs);
     encoded =
         encode_completion(c, &(struct command_upload_complete){

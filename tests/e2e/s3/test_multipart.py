@@ -593,3 +593,12 @@ def test_an_older_object_with_the_same_bytes_completes_no_aborted_upload(raw, bu
     assert raw.request("DELETE", bucket, "k", {"uploadId": second}).status == 204
     assert complete(raw, bucket, "k", second, parts).code == "NoSuchUpload"
     assert complete(raw, bucket, "k", first, parts).status == 200
+
+
+def test_a_newer_object_with_the_same_bytes_completes_no_aborted_upload(raw, bucket):
+    aborted, other = (create(raw, bucket, "k", {"x-amz-meta-by": name}) for name in "ab")
+    for upload_id in aborted, other:
+        raw.request("PUT", bucket, "k", {"uploadId": upload_id, "partNumber": "1"}, body=b"same")
+    assert raw.request("DELETE", bucket, "k", {"uploadId": aborted}).status == 204
+    statuses = [complete(raw, bucket, "k", u, [(1, etag(b"same"))]).status for u in (other, aborted, other)]
+    assert statuses == [200, 404, 200]
