@@ -38,6 +38,7 @@ static int read_traits(struct meta_db *db, uint64_t bucket,
             (flags & VERSION_IS_STAMPED) != 0 || column_u64(q.row, 4) != 0;
         out->weakened = (flags & VERSION_IS_WEAKENED) != 0;
         out->lacking = (flags & VERSION_IS_LACKING) != 0;
+        out->unsent = (flags & VERSION_IS_UNSENT) != 0;
         out->moved = (flags & VERSION_IS_MOVED) != 0;
         out->locked = column_u64(q.row, 1) != META_LOCK_NONE ||
                       (flags & (VERSION_HELD | VERSION_HOLD_SAID |

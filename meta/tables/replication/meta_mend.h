@@ -21,6 +21,7 @@ struct meta_traits {
     bool stamped;  /* its tags or its legal hold were changed */
     bool weakened; /* a bypass has shortened its retention */
     bool lacking;  /* as in struct meta_object */
+    bool unsent;   /* the link has skipped it */
     bool moved;    /* a migration has brought it */
     bool tagged, locked;
     bool key_owed; /* some change of its key waits for replication */

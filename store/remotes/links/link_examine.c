@@ -345,12 +345,19 @@ static bool is_marker_needed(const struct examination *x)
                              !x->p->there.items[j].is_marker && x->p->taken[j]);
 }
 
-/* On a plain store the versions older than @i would become the current one. */
+/* On a plain store the versions older than @i would become the current one.
+ * One that the link has skipped is then no loss, unless a check has found it
+ * lost before. */
 static void block_older(struct examination *x, size_t i)
 {
     for (size_t j = i + 1; j < x->p->here.count && x->older_sent; j++) {
         struct finding *f = &x->findings[j];
-        if (f->count == LINK_SENT && f->what == META_OWED_NEW) {
+        if (f->count != LINK_SENT || f->what != META_OWED_NEW) {
+            continue;
+        }
+        if (f->traits.unsent && !f->traits.lacking) {
+            f->rule = NULL;
+        } else {
             conclude(f, LINK_DIFFERENT,
                      "the remote would take it for the newest version");
         }

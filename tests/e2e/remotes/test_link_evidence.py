@@ -154,6 +154,15 @@ def test_a_check_that_cannot_mend_a_loss_ends_the_confirmation(ends):
     assert status_of(here, old) == "COMPLETED"
 
 
+def test_a_plain_store_need_not_have_a_version_that_was_noncurrent_when_a_rule_first_covered_it(ends):
+    here, there = ends.new_bucket()
+    here.link("plain", "--prefix", "other/")
+    old, _ = here.put("a", b"old"), here.put("a", b"new")
+    here.drain()
+    here.link("plain")
+    assert (check(here), status_of(here, old), there.keys()) == ({"compared": 1}, None, ["a"])
+
+
 @pytest.mark.slow
 def test_a_later_check_settles_a_version_whose_replica_is_back(ends):
     here, there = ends.new_bucket()
