@@ -72,6 +72,40 @@ int link_destinations_note(struct store *store, const char *bucket,
     return rc;
 }
 
+static int names_bucket(const struct meta_record *r, const char *remote_bucket,
+                        bool *names, struct err *err)
+{
+    const struct buf record = {.data = r->value, .len = r->len};
+    struct link_destinations all;
+    int rc = link_destinations_decode(&record, &all, err);
+
+    for (size_t i = 0; i < all.count && !*names; i++) {
+        const char *slash = strrchr(all.items[i].name, '/');
+        *names = slash != NULL && strcmp(slash + 1, remote_bucket) == 0;
+    }
+    link_destinations_free(&all);
+    return rc;
+}
+
+int link_destination_is_shared(struct store *store, const char *bucket,
+                               const char *remote_bucket, bool *is,
+                               struct err *err)
+{
+    struct meta_record *list = NULL;
+    size_t count = 0;
+    int rc =
+        meta_records(store->meta, META_RECORD_DESTINATIONS, &list, &count, err);
+
+    *is = false;
+    for (size_t i = 0; i < count && rc == 0 && !*is; i++) {
+        if (strcmp(list[i].bucket, bucket) != 0) {
+            rc = names_bucket(&list[i], remote_bucket, is, err);
+        }
+    }
+    meta_records_free(list, count);
+    return rc;
+}
+
 int link_was_linked(struct store *store, const char *bucket, bool *was,
                     struct err *err)
 {

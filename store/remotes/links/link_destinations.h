@@ -31,6 +31,12 @@ int link_destinations_note(struct store *store, const char *bucket,
 int link_destinations_get(struct store *store, const char *bucket,
                           struct link_destinations *out, struct err *err);
 
+/* Sets *@is to whether a bucket other than @bucket has replicated to one named
+ * @remote_bucket. Any store counts, because a store can have several URLs. */
+int link_destination_is_shared(struct store *store, const char *bucket,
+                               const char *remote_bucket, bool *is,
+                               struct err *err);
+
 /* Sets *@was to whether @bucket has ever had a link, even one that an earlier
  * release has removed. */
 int link_was_linked(struct store *store, const char *bucket, bool *was,

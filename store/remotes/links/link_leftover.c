@@ -10,6 +10,8 @@
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
 #include "store/erase/erase_coverage.h"
+#include "store/erase/erase_walk.h"
+#include "store/remotes/links/link_destinations.h"
 #include "store/remotes/links/link_internal.h"
 #include "store/remotes/links/link_pairs.h"
 #include "store/store.h"
@@ -102,16 +104,31 @@ bool link_leftover_may_be(const struct meta_erase *e,
     return !v->is_marker && erase_coverage(e, &listed) != ERASE_SPARES;
 }
 
+static bool names_its_bucket(const struct meta_identity *id)
+{
+    return id->version >= META_VERSION_SHARED &&
+           !version_name_is_hashed(id->version);
+}
+
 /* Other sources may replicate to the same bucket. The id of a version from here
  * contains its place in this log, so no clock is needed. */
 static bool precedes_in_log(const struct link_search *s,
                             const struct meta_erase *e,
                             const struct meta_identity *id)
 {
-    return id->version >= META_VERSION_SHARED &&
-           !version_name_is_hashed(id->version) &&
+    return names_its_bucket(id) &&
            version_name_number(s->own_site, id->version) <
                meta_erase_place(s->store->meta, e, id->key);
+}
+
+static bool is_subject_encoded(const struct meta_erase *e,
+                               const struct buf *attrs)
+{
+    const struct meta_list_entry entry = {.attrs = attrs->data,
+                                          .attrs_len = attrs->len};
+
+    return e->selector == META_ERASE_SUBJECT &&
+           erase_match(&entry, e->field, e->value) == ERASE_MATCH_ENCODED;
 }
 
 static enum erase_coverage coverage_of(const struct link_search *s,
@@ -137,12 +154,51 @@ static enum erase_coverage coverage_of(const struct link_search *s,
     if (value != NULL) {
         s3_attrs_add(&attrs, name, value);
     }
+    /* S3 encodes a value that is not ASCII, so the version may have had it. */
+    evidence.attrs_unknown = is_subject_encoded(e, &attrs);
     evidence.attrs = attrs.data;
-    evidence.attrs_len = attrs.len;
+    evidence.attrs_len = evidence.attrs_unknown ? 0 : attrs.len;
     coverage = erase_coverage(e, &evidence);
     buf_free(&attrs);
     free(name);
     return coverage;
+}
+
+/* Replaces @id by the version of this store that the metadata @head names, and
+ * then returns true. An id from here counts more, because a client may have
+ * copied that metadata from a replica. */
+static bool read_source(const struct link_search *s,
+                        const struct http_response *head,
+                        struct meta_identity *id)
+{
+    for (size_t i = 0; i < s->request_count; i++) {
+        if (precedes_in_log(s, &s->requests[i], id)) {
+            return false;
+        }
+    }
+    return link_plain_read_source(s->store,
+                                  http_response_header(head, LINK_SOURCE),
+                                  &id->version, &id->modified_ms);
+}
+
+/* The metadata names this store, but no bucket. That is evidence only for an id
+ * that cannot show its bucket, and only if no other bucket may have sent it. */
+static int weigh_source(const struct link_search *s,
+                        const struct meta_identity *id,
+                        enum erase_evidence_kind *kind, struct err *err)
+{
+    bool is_shared = false;
+    int rc;
+
+    if (names_its_bucket(id)) {
+        return 0;
+    }
+    rc = link_destination_is_shared(s->store, s->bucket, s->remote_bucket,
+                                    &is_shared, err);
+    if (rc == 0 && !is_shared) {
+        *kind = EVIDENCE_OWN_REPLICA;
+    }
+    return rc;
 }
 
 static int judge_metadata(const struct link_search *s,
@@ -152,11 +208,13 @@ static int judge_metadata(const struct link_search *s,
 {
     struct meta_identity *id = &l->identity;
     bool settled = false;
-    bool signed_here = link_plain_read_source(
-        s->store, http_response_header(head, LINK_SOURCE), &id->version,
-        &id->modified_ms);
+    enum erase_evidence_kind kind = EVIDENCE_ANY_REPLICA;
+    bool signed_here = read_source(s, head, id);
     int rc = signed_here ? judge_identity(s, v, l, &settled, err) : 0;
 
+    if (rc == 0 && signed_here && !settled) {
+        rc = weigh_source(s, id, &kind, err);
+    }
     for (size_t i = 0; i < s->request_count && rc == 0 && !settled; i++) {
         const struct meta_erase *e = &s->requests[i];
         enum erase_coverage coverage;
@@ -167,9 +225,7 @@ static int judge_metadata(const struct link_search *s,
             coverage_of(s, e, id, head, EVIDENCE_UNREADABLE) != ERASE_SPARES) {
             l->kind = LEFTOVER_UNKNOWN;
         }
-        coverage = coverage_of(
-            s, e, id, head,
-            signed_here ? EVIDENCE_OWN_REPLICA : EVIDENCE_ANY_REPLICA);
+        coverage = coverage_of(s, e, id, head, kind);
         if (coverage != ERASE_SPARES) {
             settled = coverage == ERASE_COVERS;
             l->kind = settled ? LEFTOVER_SELECTED : LEFTOVER_FOREIGN;

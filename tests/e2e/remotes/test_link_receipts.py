@@ -196,3 +196,52 @@ def test_a_receipt_names_the_destination_of_a_link_that_a_restore_has_lost(ends,
     here.link("godwit")
     here.cli("link", "check", name)
     assert there.keys() == []
+
+
+def test_a_check_spares_the_replicas_of_another_bucket_of_this_store(ends):
+    """Their metadata names only the store. An id from before a link names no bucket either."""
+    here, there = ends.new_bucket()
+    first, other = here.bucket, {"Bucket": here.bucket["Bucket"] + "-other"}
+    here.link("plain")
+    own = here.put("own")
+    here.drain()
+    here.s3.delete_object(**own)
+    here.bucket = other
+    here.s3.create_bucket(**other, ObjectLockEnabledForBucket=True)
+    here.put("early")
+    here.link(f"plain/{first['Bucket']}")
+    here.put("late")
+    here.drain()
+    here.bucket = first
+    receipt = here.erase(f"s3://{first['Bucket']}", "--recursive")
+    here.cli("link", "check", first["Bucket"])
+    assert (there.keys(), receipt()) == (["early", "late"], "incomplete")
+
+
+def test_a_replica_is_known_by_its_id_before_metadata_that_a_client_has_copied(ends):
+    here, there = ends.new_bucket()
+    name = here.bucket["Bucket"]
+    there.s3.create_bucket(Bucket="plain-copy", ObjectLockEnabledForBucket=True)
+    here.link("plain/plain-copy")
+    here.put("k")
+    here.drain()
+    metadata = there.s3.head_object(Bucket="plain-copy", Key="k")["Metadata"]
+    here.link("godwit")
+    copy = here.put("k", b"of ann", Metadata={**metadata, "person": "ann"})
+    here.drain()
+    here.s3.delete_object(**copy)
+    here.erase(f"s3://{name}", "--subject", "person=ann")
+    here.cli("link", "check", name)
+    assert [row["Size"] for row in there.rows()] == [1]
+
+
+def test_a_receipt_does_not_confirm_while_a_replica_names_the_subject_in_another_encoding(ends):
+    """S3 returns a value that is not ASCII in that form."""
+    here, there = ends.new_bucket()
+    here.link("plain")
+    deleted = here.put("k", Metadata={"person": "=?UTF-8?B?SsO2cmc=?="})
+    here.drain()
+    here.s3.delete_object(**deleted)
+    receipt = here.erase(f"s3://{here.bucket['Bucket']}", "--subject", "person=J\u00f6rg")
+    here.drain()
+    assert (receipt(), there.keys()) == ("incomplete", ["k"])
