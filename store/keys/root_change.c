@@ -17,7 +17,6 @@
 #include "store/keys/master_keys.h"
 #include "store/keys/root_file.h"
 #include "store/keys/root_source.h"
-#include "store/open/lost_files.h"
 #include "store/store.h"
 
 #define TRIES 10 /* servers that come and go meanwhile */
@@ -183,17 +182,17 @@ int root_change_take(void *arg, const uint8_t *keys, struct err *err)
     return rc;
 }
 
-void root_change_serve(struct store *store)
+void root_change_serve(struct store *store,
+                       void (*list_shares)(void *store, struct buf *list))
 {
-    cluster_use_root_keys(
-        store->cluster,
-        &(struct cluster_root_keys){.arg = store,
-                                    .give = give,
-                                    .take = root_change_take,
-                                    .has = has,
-                                    .give_stored = give_stored,
-                                    .save = save,
-                                    .list_shares = lost_files_list_shares});
+    cluster_use_root_keys(store->cluster, &(struct cluster_root_keys){
+                                              .arg = store,
+                                              .give = give,
+                                              .take = root_change_take,
+                                              .has = has,
+                                              .give_stored = give_stored,
+                                              .save = save,
+                                              .list_shares = list_shares});
 }
 
 /* A file that cannot be replaced has an alarm, or holds the operator's keys.

@@ -36,6 +36,7 @@
 #include <stdint.h>
 
 struct command_actor;
+struct buf;
 struct err;
 struct store;
 
@@ -60,8 +61,10 @@ int root_replace_lost(struct store *store, const struct command_actor *by,
  * them there. Returns ERR_PRECONDITION if this server does not, or if a file
  * holds another key. It blocks. */
 int root_save(struct store *store, struct err *err);
-/* Lets the other servers of the cluster ask this one about root keys. */
-void root_change_serve(struct store *store);
+/* Lets the other servers of the cluster ask this one about root keys, and
+ * about the shares of them on its drives, which @list_shares appends. */
+void root_change_serve(struct store *store,
+                       void (*list_shares)(void *store, struct buf *list));
 /* Removes the old root key from DATA/master.key if a rotation has made it
  * unnecessary (step 3 above). */
 void root_change_end(struct store *store);

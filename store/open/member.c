@@ -375,7 +375,7 @@ int store_open_member(struct store *store, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    root_change_serve(store);
+    root_change_serve(store, lost_files_list_shares);
     found = parts_look_at_drives(store);
     drives_serve(store->drives, cluster_net(store->cluster));
     cluster_use_drives(store->cluster, store->drives);
