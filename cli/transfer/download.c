@@ -115,17 +115,32 @@ static void tell_etag(const struct download_options *o,
     }
 }
 
-static void take_checksum(struct job *j, const struct http_response *r)
+char *download_checksum_of(const struct s3_info *info, enum digest_kind *kind)
 {
-    for (int kind = 0; kind < DIGEST_KINDS && j->checksum == NULL; kind++) {
-        const char *value =
-            s3_head_checksum(r, s3_checksum_header((enum digest_kind)kind));
+    for (int n = 0; n < DIGEST_KINDS; n++) {
+        const char *value = s3_head_checksum(
+            &info->response, s3_checksum_header((enum digest_kind)n));
 
         if (value != NULL) {
-            j->checksum = mem_strdup(value);
-            j->kind = (enum digest_kind)kind;
+            *kind = (enum digest_kind)n;
+            return mem_strdup(value);
         }
     }
+    return NULL;
+}
+
+int download_compare(struct digest *d, const char *checksum, struct err *err)
+{
+    const char *name = digest_name(d->kind);
+    uint8_t sum[DIGEST_MAX];
+    char text[TEXT_BASE64_MAX(DIGEST_MAX)];
+    size_t len = digest_final(d, sum);
+
+    if (strcmp(text_base64(sum, len, text), checksum) != 0) {
+        return err_set(err, ERR_MISMATCH,
+                       "the bytes do not match the stored %s", name);
+    }
+    return 0;
 }
 
 /* The answer's head came: open the part file. When it holds bytes already, end
@@ -139,7 +154,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     if (j->fd >= 0) {
         return 0; /* the rest comes */
     }
-    take_checksum(j, &info->response);
+    j->checksum = download_checksum_of(info, &j->kind);
     tell_etag(j->o, info);
     j->etag = mem_strdup(info->etag);
     j->part_path = download_part_path(j->o->endpoint, j->bucket, j->key,
@@ -173,11 +188,8 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
 static int check_part(const struct job *j, struct err *err)
 {
     uint8_t *piece = mem_realloc(NULL, PIECE);
-    uint8_t sum[DIGEST_MAX];
-    char text[TEXT_BASE64_MAX(DIGEST_MAX)];
     struct digest d = {0};
     off_t at = 0;
-    size_t len;
     ssize_t n;
     int rc;
 
@@ -186,14 +198,10 @@ static int check_part(const struct job *j, struct err *err)
         digest_update(&d, piece, (size_t)n);
         at += n;
     }
-    rc = n < 0 ? err_errno(err, "%s", j->part_path) : 0;
+    rc = n < 0 ? err_errno(err, "%s", j->part_path)
+               : download_compare(&d, j->checksum, err);
+    digest_free(&d);
     free(piece);
-    len = digest_final(&d, sum);
-    if (rc == 0 && strcmp(text_base64(sum, len, text), j->checksum) != 0) {
-        return err_set(err, ERR_MISMATCH,
-                       "the bytes do not match the stored %s",
-                       digest_name(j->kind));
-    }
     return rc;
 }
 

@@ -15,6 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "crypto/digest.h"
+
 struct err;
 struct progress;
 struct s3_client;
@@ -54,6 +56,11 @@ char *download_part_path(const char *endpoint, const char *bucket,
 
 /* Returns the CRC64NVME of the whole object in base64, or NULL. */
 const char *download_crc_of(const struct s3_info *info);
+/* Returns any checksum of the whole object in base64, and sets *@kind. The
+ * caller frees it. Returns NULL if there is none. */
+char *download_checksum_of(const struct s3_info *info, enum digest_kind *kind);
+/* Ends @d, and returns ERR_MISMATCH unless it gives that @checksum. */
+int download_compare(struct digest *d, const char *checksum, struct err *err);
 
 /* Returns ERR_DENIED if a folder in @path, after its first @root_len bytes, is
  * a link or a file. */

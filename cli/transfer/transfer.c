@@ -1,5 +1,6 @@
 #include "cli/transfer/transfer.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,6 +29,8 @@ struct source {
     char *type;
     char *version;   /* NULL: its bucket keeps none */
     char *crc64nvme; /* of the whole; NULL: not known */
+    char *checksum;  /* the same, but of any kind */
+    enum digest_kind kind;
     bool tagged;
     struct s3_about about;
     struct buf bytes; /* of a small one */
@@ -78,6 +81,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     s->type = http_response_copy(r, "content-type");
     s->version = http_response_copy(r, "x-amz-version-id");
     s->crc64nvme = crc != NULL ? mem_strdup(crc) : NULL;
+    s->checksum = download_checksum_of(info, &s->kind);
     s->tagged = tags != NULL && strcmp(tags, "0") != 0;
     s3_about_take(r, &s->about);
     for (size_t i = 0; i < s->about.count; i++) {
@@ -152,10 +156,9 @@ static int on_piece(void *arg, const void *p, size_t len, struct err *err)
     return 0;
 }
 
-static int read_piece(void *arg, uint64_t offset, void *p, size_t len,
-                      struct err *err)
+static int read_piece(const struct source *s, uint64_t offset, void *p,
+                      size_t len, struct err *err)
 {
-    const struct source *s = arg;
     struct piece piece = {p, len};
     struct s3_get g = {.bucket = s->of.bucket,
                        .key = s->of.key,
@@ -177,15 +180,65 @@ static int read_piece(void *arg, uint64_t offset, void *p, size_t len,
                : rc;
 }
 
-static int upload(const struct upload_options *o, struct source *s,
+/* A range comes without a checksum, so the parts take turns to add their bytes
+ * to one of the whole. They are begun in order, so each gets its turn. */
+struct reading {
+    const struct source *source;
+    pthread_mutex_t mutex; /* guards the rest */
+    pthread_cond_t advanced;
+    uint64_t offset; /* of the part whose turn it is */
+    bool has_gap;    /* a part could not be read, so the upload fails anyway */
+    struct digest digest;
+};
+
+static int read_part(void *arg, uint64_t offset, void *p, size_t len,
+                     struct err *err)
+{
+    struct reading *r = arg;
+    int rc = read_piece(r->source, offset, p, len, err);
+
+    if (r->source->checksum == NULL) {
+        return rc;
+    }
+    pthread_mutex_lock(&r->mutex);
+    while (r->offset < offset) {
+        pthread_cond_wait(&r->advanced, &r->mutex);
+    }
+    CHECK(r->offset == offset);
+    r->offset += len;
+    r->has_gap |= rc != 0;
+    if (!r->has_gap) {
+        digest_update(&r->digest, p, len);
+    }
+    if (!r->has_gap && r->offset == r->source->size) {
+        rc = download_compare(&r->digest, r->source->checksum, err);
+    }
+    pthread_cond_broadcast(&r->advanced);
+    pthread_mutex_unlock(&r->mutex);
+    return rc;
+}
+
+static int upload(const struct upload_options *o, const struct source *s,
                   const char *bucket, struct err *err)
 {
-    const struct upload_source parts = {s->size, s->crc64nvme, read_piece, s};
+    struct reading r = {.source = s};
+    const struct upload_source parts = {s->size, s->crc64nvme, read_part, &r};
+    int rc;
 
-    if (s->size >= s->whole_max) {
-        return upload_source(o, &parts, bucket, s->to_key, err);
+    if (s->size < s->whole_max) {
+        return upload_bytes(o, s->bytes.data, s->bytes.len, bucket, s->to_key,
+                            err);
     }
-    return upload_bytes(o, s->bytes.data, s->bytes.len, bucket, s->to_key, err);
+    pthread_mutex_init(&r.mutex, NULL);
+    pthread_cond_init(&r.advanced, NULL);
+    if (s->checksum != NULL) {
+        digest_init(&r.digest, s->kind);
+    }
+    rc = upload_source(o, &parts, bucket, s->to_key, err);
+    digest_free(&r.digest);
+    pthread_cond_destroy(&r.advanced);
+    pthread_mutex_destroy(&r.mutex);
+    return rc;
 }
 
 int transfer_object(const struct upload_options *o,
@@ -220,6 +273,7 @@ int transfer_object(const struct upload_options *o,
     free(s.type);
     free(s.version);
     free(s.crc64nvme);
+    free(s.checksum);
     s3_about_free(&s.about);
     buf_free(&s.bytes);
     return rc;

@@ -3,8 +3,8 @@
  * The copy gets the object's bytes, type, metadata and tags (s3_about.h). What
  * is smaller than multipart_min goes in one piece; what is larger in parts,
  * each read and sent by itself, so that a connection that breaks costs one part
- * at most. The other store compares the whole with the checksum that the first
- * one keeps, if that is a CRC64NVME of the whole.
+ * at most. Before the upload is completed, what was read is compared with the
+ * first store's checksum of the whole, if it has one.
  *
  * Threads: a transfer runs threads of its own and blocks its caller.
  */

@@ -61,7 +61,7 @@ int upload_bytes(const struct upload_options *o, const void *p, size_t len,
                  const char *bucket, const char *key, struct err *err);
 
 /* Send in parts what is read from elsewhere, each part when its turn comes and
- * into memory. Not resumable. */
+ * into memory. If a part is read, so is each one before it. Not resumable. */
 struct upload_source {
     uint64_t size;
     const char *crc64nvme; /* of the whole, in base64; NULL: not known */

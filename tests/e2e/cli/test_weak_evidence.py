@@ -268,3 +268,22 @@ def test_a_move_to_a_device_does_not_wait_for_a_listing(t):
     with Device(t) as store:
         t.run("mv", "-r", "--parallel", "1", t.dir, t.url, "--endpoint", store.url)
     assert [method for method, _ in store.asked] == ["HEAD"] + ["PUT", "HEAD"] * 2 and t.files() == []
+
+
+IN_PARTS = ("--part-size", "5MiB", "--multipart-min", "5MiB")
+
+
+@pytest.mark.parametrize("algorithm", ["CRC32", "SHA256"])
+def test_a_move_in_parts_checks_the_bytes_that_it_has_read(t, s3, algorithm):
+    class Spoils(disguises.Plain):
+        def edit(self, request, headers, body):
+            return body[::-1] if "range" in request.headers else body
+
+    data = blob(6 * MIB)
+    s3.put_object(Bucket=t.bucket, Key="a", Body=data, ChecksumAlgorithm=algorithm)
+    with Spoils(t.server.port) as source, Other(t) as target:
+        move = ("mv", f"{t.url}/a", f"{t.url}/b", "--to-endpoint", target.url, *IN_PARTS)
+        t.fails(1, f"do not match the stored {algorithm}", *move, "--endpoint", source.url)
+        assert t.keys() == ["a"]
+        t.run(*move)
+    assert t.keys() == ["b"] and t.read("b") == data
