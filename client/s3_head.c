@@ -57,6 +57,20 @@ const char *s3_head_checksum(const struct http_response *r, const char *header)
     return value;
 }
 
+bool s3_head_is_etag(const char *etag)
+{
+    return etag[strspn(etag, "\"")] != '\0';
+}
+
+char *s3_head_identity(const struct http_response *r, uint64_t size_bytes)
+{
+    const char *etag = http_response_text(r, "etag");
+
+    return mem_printf(
+        "%llu %s", (unsigned long long)size_bytes,
+        s3_head_is_etag(etag) ? etag : http_response_text(r, "last-modified"));
+}
+
 bool s3_head_is_archived(const struct http_response *r)
 {
     const char *class = http_response_text(r, "x-amz-storage-class");

@@ -25,6 +25,13 @@ bool s3_head_extent(const struct http_response *r, uint64_t *offset,
  * be a checksum of the parts' checksums. */
 const char *s3_head_checksum(const struct http_response *r, const char *header);
 
+/* Returns false for an ETag that is missing, or has only its quotes. rclone
+ * gives that to every object if it has no hashes. */
+bool s3_head_is_etag(const char *etag);
+/* Returns a text that differs between two answers if their object of
+ * @size_bytes was replaced, as far as they show that. The caller frees it. */
+char *s3_head_identity(const struct http_response *r, uint64_t size_bytes);
+
 /* Returns true if the object must be restored before it can be read. */
 bool s3_head_is_archived(const struct http_response *r);
 

@@ -260,7 +260,7 @@ struct reading {
     bool begun;
     bool accepts_gzip; /* see seems_decompressed */
     bool checked;      /* a whole object with a checksum of one pass */
-    char *etag;
+    char *etag, *identity;
     enum digest_kind kind;
     struct digest digest;
     char expected[TEXT_BASE64_MAX(DIGEST_MAX)];
@@ -293,10 +293,25 @@ static void find_checksum(struct reading *d, const struct http_response *r)
     }
 }
 
+/* Not all stores know If-Match, and not all have ETags. */
+static bool is_replaced(const struct reading *d, const struct s3_info *info)
+{
+    char *now;
+    bool differs;
+
+    if (!d->begun) {
+        return d->g->if_match != NULL && info->etag[0] != '\0' &&
+               strcmp(info->etag, d->g->if_match) != 0;
+    }
+    now = s3_head_identity(&info->response, info->size);
+    differs = strcmp(now, d->identity) != 0;
+    free(now);
+    return differs;
+}
+
 static int begin_reading(struct reading *d, const struct http_response *r,
                          struct err *err)
 {
-    const char *wanted = d->begun ? d->etag : d->g->if_match;
     struct s3_info info = {.response = *r};
     uint64_t offset = 0, end;
 
@@ -317,8 +332,7 @@ static int begin_reading(struct reading *d, const struct http_response *r,
         return err_set(err, ERR_CORRUPT,
                        "response: the server ignored the Range header");
     }
-    if (wanted != NULL && info.etag[0] != '\0' &&
-        strcmp(info.etag, wanted) != 0) { /* not all stores know If-Match */
+    if (is_replaced(d, &info)) {
         return err_set(err, ERR_PRECONDITION,
                        "the object was replaced during the transfer");
     }
@@ -332,6 +346,7 @@ static int begin_reading(struct reading *d, const struct http_response *r,
     }
     d->begun = true;
     d->etag = mem_strdup(info.etag);
+    d->identity = s3_head_identity(r, info.size);
     end = d->g->length == 0 || d->g->length > info.size - d->g->offset
               ? info.size
               : d->g->offset + d->g->length;
@@ -463,6 +478,7 @@ int s3_client_get_object(struct s3_client *c, const struct s3_get *g,
     }
     digest_free(&d.digest);
     free(d.etag);
+    free(d.identity);
     return rc;
 }
 

@@ -163,7 +163,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    if (j->checksum == NULL && info->etag[0] != '\0') {
+    if (j->checksum == NULL && s3_head_is_etag(info->etag)) {
         j->record.path = whole_file_part_path(
             j->path, crc64nvme(0, name_last(j->part_path),
                                strlen(name_last(j->part_path))));
@@ -173,7 +173,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     j->resume = transfer_rule_resume(
         (struct resume_facts){.part_bytes = j->have,
                               .object_bytes = info->size,
-                              .has_etag = info->etag[0] != '\0',
+                              .has_etag = s3_head_is_etag(info->etag),
                               .has_checksum = j->checksum != NULL});
     if (j->resume != RESUME_ANEW) {
         return ERR_CONTINUE;

@@ -13,9 +13,11 @@
 #include "cli/transfer/target.h"
 #include "cli/transfer/upload.h"
 #include "client/s3_about.h"
+#include "client/s3_head.h"
 #include "client/s3_trial_tags.h"
 #include "policy/metadata.h"
 
+#define REPLACED "the object was replaced during the transfer"
 #define ERR_LARGE 1001 /* not an error: it is read in parts */
 
 /* The object that is copied. */
@@ -25,7 +27,7 @@ struct source {
     uint64_t whole_max; /* more bytes are read in parts */
     /* Known when its head came: */
     uint64_t size;
-    char *etag;
+    char *etag, *identity;
     char *type;
     char *version;   /* NULL: its bucket keeps none */
     char *crc64nvme; /* of the whole; NULL: not known */
@@ -78,6 +80,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
 
     s->size = info->size;
     s->etag = mem_strdup(info->etag);
+    s->identity = s3_head_identity(r, info->size);
     s->type = http_response_copy(r, "content-type");
     s->version = http_response_copy(r, "x-amz-version-id");
     s->crc64nvme = crc != NULL ? mem_strdup(crc) : NULL;
@@ -97,6 +100,17 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     }
     buf_reserve(&s->bytes, (size_t)s->size);
     return 0;
+}
+
+/* Returns ERR_PRECONDITION unless @now still describes the object of @s. */
+static int check_same(const struct source *s, const struct s3_info *now,
+                      struct err *err)
+{
+    char *identity = s3_head_identity(&now->response, now->size);
+    bool is_same = strcmp(identity, s->identity) == 0;
+
+    free(identity);
+    return is_same ? 0 : err_set(err, ERR_PRECONDITION, REPLACED);
 }
 
 /* The tags become the last header, if any of them can be copied. */
@@ -140,9 +154,18 @@ static int read_source(struct source *s, struct err *err)
 }
 
 struct piece {
+    const struct source *source;
     uint8_t *at;
     size_t left;
 };
+
+static int on_piece_begin(void *arg, const struct s3_info *info,
+                          struct err *err)
+{
+    const struct piece *piece = arg;
+
+    return check_same(piece->source, info, err);
+}
 
 static int on_piece(void *arg, const void *p, size_t len, struct err *err)
 {
@@ -159,20 +182,20 @@ static int on_piece(void *arg, const void *p, size_t len, struct err *err)
 static int read_piece(const struct source *s, uint64_t offset, void *p,
                       size_t len, struct err *err)
 {
-    struct piece piece = {p, len};
+    struct piece piece = {s, p, len};
     struct s3_get g = {.bucket = s->of.bucket,
                        .key = s->of.key,
                        .version = s->of.version,
                        .if_match = s->etag[0] != '\0' ? s->etag : NULL,
                        .offset = offset,
                        .length = len,
+                       .begin = on_piece_begin,
                        .sink = on_piece,
                        .arg = &piece};
     int rc = s3_client_get_object(s->of.client, &g, err);
 
     if (rc == ERR_PRECONDITION) {
-        return err_set(err, ERR_IO,
-                       "the object was replaced during the transfer");
+        return err_set(err, ERR_IO, REPLACED);
     }
     return rc == 0 && piece.left > 0
                ? err_set(err, ERR_IO,
@@ -270,6 +293,7 @@ int transfer_object(const struct upload_options *o,
         }
     }
     free(s.etag);
+    free(s.identity);
     free(s.type);
     free(s.version);
     free(s.crc64nvme);

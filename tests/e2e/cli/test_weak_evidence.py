@@ -287,3 +287,47 @@ def test_a_move_in_parts_checks_the_bytes_that_it_has_read(t, s3, algorithm):
         assert t.keys() == ["a"]
         t.run(*move)
     assert t.keys() == ["b"] and t.read("b") == data
+
+
+class Breaks(Other):
+    """It has no checksums and ignores If-Match. Its first download breaks in the middle, and then it calls broken()."""
+
+    is_new = True
+
+    def rewrite(self, request, headers):
+        headers.pop("if-match", None)
+        headers.pop("x-amz-checksum-mode", None)
+
+    def broken(self):
+        pass
+
+    def edit(self, request, headers, body):
+        if not (self.is_new and request.command == "GET" and request.key == "a"):
+            return body
+        self.is_new = False
+        self.broken()
+        request.send_response_only(200)
+        for name, value in (headers | self.headers).items():
+            request.send_header(name, value)
+        request.end_headers()
+        request.wfile.write(body[:len(body) // 2])
+        raise ConnectionAbortedError
+
+
+@pytest.mark.parametrize("to_store", [False, True])
+def test_a_replaced_object_is_noticed_where_every_etag_is_empty(t, to_store):
+    """rclone sends such ETags if it has no hashes."""
+    class Nameless(Breaks):
+        def broken(self):
+            t.put("a", text="n" * 6 * MIB)
+
+        def edit(self, request, headers, body):
+            if request.key == "a":
+                headers |= {"etag": '""', "last-modified": f"Mon, 01 Jan 2024 00:00:0{int(not self.is_new)} GMT"}
+            return super().edit(request, headers, body)
+
+    t.put("a", text="o" * 6 * MIB)
+    target = (f"{t.url}/b", "--to-endpoint", t.server.endpoint, *IN_PARTS) if to_store else (t.dir / "a",)
+    with Nameless(t) as store:
+        t.fails(1, "was replaced", "cp", f"{t.url}/a", *target, "--endpoint", store.url)
+    assert t.files() == [] and t.keys() == ["a"]
