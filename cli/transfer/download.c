@@ -437,8 +437,10 @@ int download_file(const struct download_options *o, const char *bucket,
     if (rc == 0 && (rc = name_part(o, j.part_path, path, only_new, err)) != 0) {
         unlink(j.part_path);
     }
-    /* Bytes that are wrong or of an old object are of no use to a next run. */
-    if ((rc == ERR_MISMATCH || rc == ERR_PRECONDITION) && j.part_path != NULL) {
+    /* Bytes that are wrong or of an old object are of no use to a next run, nor
+     * are those to which the store cannot send the rest. */
+    if ((rc == ERR_MISMATCH || rc == ERR_PRECONDITION || rc == ERR_CORRUPT) &&
+        j.part_path != NULL) {
         unlink(j.part_path);
     }
     if (rc != 0 && j.part_path != NULL && !fs_lacks(j.part_path)) {

@@ -24,6 +24,7 @@
 #include "cli/transfer/objects.h"
 #include "cli/transfer/upload_doubt.h"
 #include "client/s3_client.h"
+#include "client/s3_trial.h"
 #include "crypto/digest.h"
 
 #define PIECE ((size_t)256 << 10)
@@ -333,7 +334,7 @@ static int resume(struct job *j, const char *state, const char *traits,
     same = *end == '\n' && strcmp(end + 1, traits) == 0;
     *end = '\0';
     rc = same ? s3_client_list_parts(j->o->client, &old, &there, err) : 0;
-    if (!same || rc == ERR_DENIED) {
+    if (!same || s3_trial_is_refusal(rc) || rc == ERR_CORRUPT) {
         s3_client_abort_upload(j->o->client, &old, NULL);
         rc = ERR_NO_UPLOAD;
     }
@@ -548,9 +549,10 @@ static int put_parts(const struct upload_options *o, int fd,
     }
     rc = begin_or_resume(&j, &put, state, &id, err);
     rc = rc != 0 ? rc : run_job(&j, err);
-    /* An object came there meanwhile, or the parts are of an older file. */
-    useless = id != NULL &&
-              (rc == ERR_PRECONDITION || (rc != 0 && has_changed(fd, st)));
+    /* An object came there meanwhile, the store rejects a part that it lists,
+     * or the parts are of an older file. */
+    useless = id != NULL && (rc == ERR_PRECONDITION || rc == ERR_BAD_PART ||
+                             (rc != 0 && has_changed(fd, st)));
     if (useless) {
         s3_client_abort_upload(o->client, &j.upload, NULL);
     }

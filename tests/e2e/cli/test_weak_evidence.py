@@ -331,3 +331,41 @@ def test_a_replaced_object_is_noticed_where_every_etag_is_empty(t, to_store):
     with Nameless(t) as store:
         t.fails(1, "was replaced", "cp", f"{t.url}/a", *target, "--endpoint", store.url)
     assert t.files() == [] and t.keys() == ["a"]
+
+
+def test_a_part_file_does_not_block_a_store_that_ignores_ranges(t):
+    class Whole(Breaks):
+        def rewrite(self, request, headers):
+            headers.pop("range", None)
+
+    t.put("a", text="o" * MIB)
+    with Whole(t) as store:
+        copy = ("cp", f"{t.url}/a", t.dir / "a", "--endpoint", store.url)
+        t.fails(1, "ignored the Range", *copy)
+        t.run(*copy)
+    assert t.files() == ["a"]
+
+
+@pytest.mark.parametrize("method,status,code", [
+    ("GET", 501, "NotImplemented"), ("GET", 404, "NoSuchKey"), ("POST", 400, "InvalidPart")])
+def test_an_upload_that_cannot_be_resumed_begins_anew(t, monkeypatch, method, status, code):
+    class Forgets(disguises.Plain):
+        old = None
+
+        def answer(self, request):
+            if self.old is None and request.query.get("partNumber") == "2":
+                self.old = request.query["uploadId"]
+                return disguises.error(403, "ExpiredToken")
+            if request.command == method and request.query.get("uploadId", "") == self.old:
+                return disguises.error(status, code)
+            return None
+
+    monkeypatch.setenv("XDG_STATE_HOME", str(t.tmp / "state"))
+    t.write("a", text="o" * 6 * MIB)
+    with Forgets(t.server.port) as store:
+        copy = ("cp", t.dir / "a", t.url, "--endpoint", store.url, *IN_PARTS)
+        t.fails(1, "ExpiredToken", *copy)
+        if method == "POST":
+            t.fails(1, code, *copy)
+        t.run(*copy)
+    assert t.keys() == ["a"]
