@@ -212,8 +212,10 @@ static int make_copy(struct copy *c, struct copy_pair *i, unsigned parallel,
          (rc = unseal_check_target(c->o->names_file, i->to, err)) != 0)) {
         return rc;
     }
+    /* A move needs no trial of a final slash, because it looks at each name. */
     if (c->o->exact && c->direction != COPY_DOWN &&
-        (rc = target_check_key(c->target, i->to, err)) != 0) {
+        (rc = target_check_key(c->target, i->to, c->o->move ? 0 : i->size,
+                               err)) != 0) {
         return rc;
     }
     if (may_collide(c) && c->direction != COPY_DOWN && c->o->clobber &&

@@ -159,17 +159,18 @@ int target_try_encrypting(struct target *t, const char *key, bool *encrypts,
     return rc;
 }
 
-int target_check_key(struct target *t, const char *key, struct err *err)
+int target_check_key(struct target *t, const char *key, uint64_t size_bytes,
+                     struct err *err)
 {
     struct err why = {{0}};
     int rc;
 
-    if (target_keeps_keys(t) || s3_trial_forms(key, 0) == 0) {
+    if (target_keeps_keys(t) || s3_trial_forms(key, size_bytes) == 0) {
         return 0;
     }
     pthread_mutex_lock(&trying);
     t->keys.read_only = t->dry_run;
-    rc = s3_trial_key(t->client, t->bucket, key, 0, &t->keys, &why);
+    rc = s3_trial_key(t->client, t->bucket, key, size_bytes, &t->keys, &why);
     pthread_mutex_unlock(&trying);
     if (rc == 0 || (rc == ERR_PRECONDITION && t->dry_run)) {
         return 0;

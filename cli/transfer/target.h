@@ -74,7 +74,9 @@ int target_encryption(struct target *t, const char *key,
 int target_try_encrypting(struct target *t, const char *key, bool *encrypts,
                           struct err *err);
 
-/* Returns ERR_DENIED if @key might be stored as another. */
-int target_check_key(struct target *t, const char *key, struct err *err);
+/* Returns ERR_DENIED if @key with that many bytes might be stored as another.
+ */
+int target_check_key(struct target *t, const char *key, uint64_t size_bytes,
+                     struct err *err);
 
 #endif

@@ -369,3 +369,14 @@ def test_an_upload_that_cannot_be_resumed_begins_anew(t, monkeypatch, method, st
             t.fails(1, code, *copy)
         t.run(*copy)
     assert t.keys() == ["a"]
+
+
+def test_sync_refuses_the_bytes_of_a_key_whose_slash_would_be_dropped(t):
+    class DropsSlash(Other):
+        def rewrite(self, request, headers):
+            request.key = request.key.rstrip("/")
+
+    t.put("from/a", "from/a/")
+    with DropsSlash(t) as store:
+        t.fails(1, "ends with a slash", "sync", f"{t.url}/from", f"{t.url}/to", "--to-endpoint", store.url)
+    assert t.read("to/a") == b"from/a"
