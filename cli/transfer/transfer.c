@@ -113,6 +113,27 @@ static int check_same(const struct source *s, const struct s3_info *now,
     return is_same ? 0 : err_set(err, ERR_PRECONDITION, REPLACED);
 }
 
+/* The tags of a version need a right of their own, which a reader of current
+ * objects may lack. */
+static int take_current_tags(const struct source *s, struct s3_about *out,
+                             struct err *err)
+{
+    const struct transfer_source *of = &s->of;
+    struct s3_info now = {.size = 0};
+    int rc =
+        s3_client_take_tags(of->client, of->bucket, of->key, NULL, out, err);
+
+    if (rc == 0) {
+        rc = s3_client_head_object(of->client, of->bucket, of->key, &now, err);
+    }
+    if (rc == 0 && strcmp(http_response_text(&now.response, "x-amz-version-id"),
+                          s->version) != 0) {
+        rc = err_set(err, ERR_PRECONDITION, REPLACED);
+    }
+    s3_info_free(&now);
+    return rc;
+}
+
 /* The tags become the last header, if any of them can be copied. */
 static int read_tags(struct source *s, struct err *err)
 {
@@ -121,7 +142,11 @@ static int read_tags(struct source *s, struct err *err)
     int rc = s3_client_take_tags(s->of.client, s->of.bucket, s->of.key,
                                  s->version, &all, err);
 
+    if (rc == ERR_DENIED && s->version != NULL && s->of.version == NULL) {
+        rc = take_current_tags(s, &all, err);
+    }
     if (rc != 0) {
+        s3_about_free(&all);
         return err_wrap(err, rc, "tags");
     }
     buf_str(&tags, all.count > 0 ? all.headers[0].value : "");

@@ -380,3 +380,24 @@ def test_sync_refuses_the_bytes_of_a_key_whose_slash_would_be_dropped(t):
     with DropsSlash(t) as store:
         t.fails(1, "ends with a slash", "sync", f"{t.url}/from", f"{t.url}/to", "--to-endpoint", store.url)
     assert t.read("to/a") == b"from/a"
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_a_copy_needs_no_right_to_the_tags_of_versions(t, s3, is_replaced):
+    class NoVersions(disguises.Plain):
+        def answer(self, request):
+            if "versionId" not in request.query:
+                return None
+            if is_replaced:
+                s3.put_object(Bucket=t.bucket, Key="a", Body=b"new", Tagging="k=new")
+            return disguises.error(403, "AccessDenied")
+
+    s3.put_bucket_versioning(Bucket=t.bucket, VersioningConfiguration={"Status": "Enabled"})
+    s3.put_object(Bucket=t.bucket, Key="a", Body=b"old", Tagging="k=old")
+    with NoVersions(t.server.port) as store:
+        copy = ("cp", f"{t.url}/a", f"{t.url}/b", "--endpoint", store.url, "--to-endpoint", t.server.endpoint)
+        if is_replaced:
+            t.fails(1, "was replaced", *copy)
+            return
+        t.run(*copy)
+    assert s3.get_object_tagging(Bucket=t.bucket, Key="b")["TagSet"] == [{"Key": "k", "Value": "old"}]
