@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/http_response.h"
+#include "client/s3_client.h"
 
 #define PARTIAL_CONTENT 206
 #define UNIT "bytes "
@@ -62,13 +63,16 @@ bool s3_head_is_etag(const char *etag)
     return etag[strspn(etag, "\"")] != '\0';
 }
 
-char *s3_head_identity(const struct http_response *r, uint64_t size_bytes)
+bool s3_head_differs(const struct s3_info *now, const struct s3_object *seen)
 {
-    const char *etag = http_response_text(r, "etag");
-
-    return mem_printf(
-        "%llu %s", (unsigned long long)size_bytes,
-        s3_head_is_etag(etag) ? etag : http_response_text(r, "last-modified"));
+    if (now->size != seen->size) {
+        return true;
+    }
+    if (s3_head_is_etag(now->etag) && s3_head_is_etag(seen->etag)) {
+        return strcmp(now->etag, seen->etag) != 0;
+    }
+    return now->time_ms != 0 && seen->time_ms != 0 &&
+           now->time_ms != seen->time_ms;
 }
 
 bool s3_head_is_archived(const struct http_response *r)

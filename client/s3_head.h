@@ -14,6 +14,8 @@
 #include <stdint.h>
 
 struct http_response;
+struct s3_info;
+struct s3_object;
 
 /* Gets the offset at which the body begins, and the size of the whole object.
  * Returns false if the answer does not say. */
@@ -28,9 +30,9 @@ const char *s3_head_checksum(const struct http_response *r, const char *header);
 /* Returns false for an ETag that is missing, or has only its quotes. rclone
  * gives that to every object if it has no hashes. */
 bool s3_head_is_etag(const char *etag);
-/* Returns a text that differs between two answers if their object of
- * @size_bytes was replaced, as far as they show that. The caller frees it. */
-char *s3_head_identity(const struct http_response *r, uint64_t size_bytes);
+/* Returns true if @now shows another object than @seen. Their times count only
+ * if one of them has no ETag. */
+bool s3_head_differs(const struct s3_info *now, const struct s3_object *seen);
 
 /* Returns true if the object must be restored before it can be read. */
 bool s3_head_is_archived(const struct http_response *r);

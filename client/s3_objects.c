@@ -260,7 +260,8 @@ struct reading {
     bool begun;
     bool accepts_gzip; /* see seems_decompressed */
     bool checked;      /* a whole object with a checksum of one pass */
-    char *etag, *identity;
+    char *etag;
+    uint64_t size, time_ms; /* of the object, when begun */
     enum digest_kind kind;
     struct digest digest;
     char expected[TEXT_BASE64_MAX(DIGEST_MAX)];
@@ -296,17 +297,14 @@ static void find_checksum(struct reading *d, const struct http_response *r)
 /* Not all stores know If-Match, and not all have ETags. */
 static bool is_replaced(const struct reading *d, const struct s3_info *info)
 {
-    char *now;
-    bool differs;
+    const struct s3_object seen = {
+        .etag = d->etag, .size = d->size, .time_ms = d->time_ms};
 
     if (!d->begun) {
         return d->g->if_match != NULL && info->etag[0] != '\0' &&
                strcmp(info->etag, d->g->if_match) != 0;
     }
-    now = s3_head_identity(&info->response, info->size);
-    differs = strcmp(now, d->identity) != 0;
-    free(now);
-    return differs;
+    return s3_head_differs(info, &seen);
 }
 
 static int begin_reading(struct reading *d, const struct http_response *r,
@@ -346,7 +344,8 @@ static int begin_reading(struct reading *d, const struct http_response *r,
     }
     d->begun = true;
     d->etag = mem_strdup(info.etag);
-    d->identity = s3_head_identity(r, info.size);
+    d->size = info.size;
+    d->time_ms = info.time_ms;
     end = d->g->length == 0 || d->g->length > info.size - d->g->offset
               ? info.size
               : d->g->offset + d->g->length;
@@ -478,7 +477,6 @@ int s3_client_get_object(struct s3_client *c, const struct s3_get *g,
     }
     digest_free(&d.digest);
     free(d.etag);
-    free(d.identity);
     return rc;
 }
 

@@ -26,8 +26,8 @@ struct source {
     const char *to_key;
     uint64_t whole_max; /* more bytes are read in parts */
     /* Known when its head came: */
-    uint64_t size;
-    char *etag, *identity;
+    uint64_t size, time_ms;
+    char *etag;
     char *type;
     char *version;   /* NULL: its bucket keeps none */
     char *crc64nvme; /* of the whole; NULL: not known */
@@ -80,7 +80,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
 
     s->size = info->size;
     s->etag = mem_strdup(info->etag);
-    s->identity = s3_head_identity(r, info->size);
+    s->time_ms = info->time_ms;
     s->type = http_response_copy(r, "content-type");
     s->version = http_response_copy(r, "x-amz-version-id");
     s->crc64nvme = crc != NULL ? mem_strdup(crc) : NULL;
@@ -100,17 +100,6 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     }
     buf_reserve(&s->bytes, (size_t)s->size);
     return 0;
-}
-
-/* Returns ERR_PRECONDITION unless @now still describes the object of @s. */
-static int check_same(const struct source *s, const struct s3_info *now,
-                      struct err *err)
-{
-    char *identity = s3_head_identity(&now->response, now->size);
-    bool is_same = strcmp(identity, s->identity) == 0;
-
-    free(identity);
-    return is_same ? 0 : err_set(err, ERR_PRECONDITION, REPLACED);
 }
 
 /* The tags of a version need a right of their own, which a reader of current
@@ -188,8 +177,13 @@ static int on_piece_begin(void *arg, const struct s3_info *info,
                           struct err *err)
 {
     const struct piece *piece = arg;
+    const struct source *s = piece->source;
+    const struct s3_object seen = {
+        .etag = s->etag, .size = s->size, .time_ms = s->time_ms};
 
-    return check_same(piece->source, info, err);
+    return s3_head_differs(info, &seen)
+               ? err_set(err, ERR_PRECONDITION, REPLACED)
+               : 0;
 }
 
 static int on_piece(void *arg, const void *p, size_t len, struct err *err)
@@ -318,7 +312,6 @@ int transfer_object(const struct upload_options *o,
         }
     }
     free(s.etag);
-    free(s.identity);
     free(s.type);
     free(s.version);
     free(s.crc64nvme);
