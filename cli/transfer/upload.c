@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -78,6 +79,11 @@ static int read_full(int fd, uint8_t *p, size_t max, size_t *len,
 
     while (n < max) {
         ssize_t got = read(fd, p + n, max - n);
+        /* Any process that shares a pipe can make it non-blocking. */
+        if (got < 0 && errno == EAGAIN &&
+            poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, -1) >= 0) {
+            continue;
+        }
         if (got < 0 && errno == EINTR) {
             continue;
         }

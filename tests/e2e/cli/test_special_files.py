@@ -4,6 +4,7 @@ and no command replaces or removes one.
 Method: nodes and links of the test's own, never those of the machine.
 """
 import os
+import select
 import socket
 import stat
 import subprocess
@@ -12,6 +13,7 @@ import pytest
 
 from rig.edge.edge_agent import EDGE
 from rig.server import GODWIT, environment, run_godwit
+from rig.util import eventually
 
 TEXT = b"payroll\n"
 
@@ -183,3 +185,22 @@ def test_a_failed_get_of_the_agent_leaves_a_pipe(pipe, tmp_path):
     failed = subprocess.run([EDGE, "get", "--data", tmp_path / "no-agent", "box/k", pipe[0]],
                             capture_output=True)
     assert failed.returncode == 1
+
+
+def test_standard_input_may_be_nonblocking(server, bucket):
+    """The rest is written only when the upload has emptied the pipe, and sleeps or has ended."""
+    def has_found_it_empty():
+        with open(f"/proc/{copy.pid}/stat") as status:
+            return not select.select([source], [], [], 0)[0] and status.read().split()[2] in "SZ"
+
+    access, secret = server.credentials
+    source, sink = os.pipe()
+    os.set_blocking(source, False)
+    with subprocess.Popen([GODWIT, "cp", "-", f"s3://{bucket}/k", "--endpoint", server.endpoint], stdin=source,
+                          env=environment(AWS_ACCESS_KEY_ID=access, AWS_SECRET_ACCESS_KEY=secret)) as copy:
+        with open(sink, "wb", buffering=0) as pipe:
+            pipe.write(b"first")
+            eventually(has_found_it_empty)
+            pipe.write(b" rest")
+    os.close(source)
+    assert copy.returncode == 0 and server.raw().get(bucket, "k").body == b"first rest"
