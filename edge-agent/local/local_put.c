@@ -11,19 +11,21 @@
 /* What would be stored otherwise than asked is refused. */
 static int refused_header(const struct http_head *h, struct err *err)
 {
+    /* One that ends in a dash stands for all names that begin with it. */
     static const char *const names[] = {
         "x-amz-copy-source",
         "If-Match",
         "If-None-Match",
         "x-amz-tagging",
-        "x-amz-object-lock-mode",
-        "x-amz-object-lock-legal-hold",
         "x-amz-server-side-encryption",
+        "x-amz-object-lock-",
+        "x-amz-grant-",
+        "x-amz-server-side-encryption-aws-",
+        "x-amz-server-side-encryption-customer-",
         "x-amz-trailer",
         "x-amz-website-redirect-location",
         "Content-Range",
         "x-amz-write-offset-bytes",
-        "x-amz-server-side-encryption-customer-key",
     };
     /* Only the value that changes nothing; rclone sends it unasked. */
     static const char *const defaults[][2] = {
@@ -35,7 +37,16 @@ static int refused_header(const struct http_head *h, struct err *err)
             : NULL;
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        refused = http_field(h, names[i]) != NULL ? names[i] : refused;
+        size_t len = strlen(names[i]);
+
+        len += names[i][len - 1] != '-';
+        for (size_t j = 0; j < h->field_count; j++) {
+            const char *name = h->fields[j].name;
+
+            if (strncasecmp(name, names[i], len) == 0) {
+                refused = name;
+            }
+        }
     }
     for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++) {
         const char *value = http_field(h, defaults[i][0]);
@@ -43,9 +54,10 @@ static int refused_header(const struct http_head *h, struct err *err)
                       ? defaults[i][0]
                       : refused;
     }
-    return refused == NULL ? 0
-                           : err_set(err, ERR_UNSUPPORTED,
-                                     "the agent does not support %s", refused);
+    return refused == NULL
+               ? 0
+               : err_set(err, ERR_UNSUPPORTED,
+                         "the agent does not support %.64s", refused);
 }
 
 static int read_class(const struct http_head *h, uint8_t *out, struct err *err)

@@ -255,3 +255,12 @@ def test_a_field_is_redacted_however_it_was_named(make_agent):
                              ("serial", "owner", "room", "meta-serial", "own")})
     assert {name for name in a.ask("HEAD", "/inbox/k")[2] if "meta" in name} == {
         "x-amz-meta-meta-serial", "x-amz-meta-own"}
+
+
+def test_no_grant_lock_or_key_is_dropped_in_silence(make_agent):
+    a = make_agent()
+    for name in ("X-Amz-Grant-Read", "x-amz-object-lock-retain-until-date",
+                 "x-amz-server-side-encryption-aws-kms-key-id"):
+        assert a.ask("PUT", "/bucket/k", b"1", {name: "x"})[0] == 501
+        assert a.ask("POST", "/bucket/k?uploads", None, {name: "x"})[0] == 501
+    a.put("bucket/k", b"1", x_amz_server_side_encryption_bucket_key_enabled="false")
