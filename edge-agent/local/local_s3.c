@@ -496,6 +496,14 @@ static bool is_foreign(const char *host)
             strncmp(host + len - strlen(own), own, strlen(own)) != 0);
 }
 
+/* A proxy on this machine connects from it, whoever has asked. */
+static bool is_forwarded(const struct http_head *h)
+{
+    return http_field(h, "X-Forwarded-For") != NULL ||
+           http_field(h, "X-Real-IP") != NULL ||
+           http_field(h, "Forwarded") != NULL;
+}
+
 /* Whose requests are heard at all. */
 static bool admit(struct request *r)
 {
@@ -507,7 +515,8 @@ static bool admit(struct request *r)
         size_t len = strlen(token);
         known = strlen(auth + 7) == len && mem_diff(auth + 7, token, len) == 0;
     }
-    if (!known && !r->x->local) {
+    if (!known &&
+        (!r->x->local || (token != NULL && is_forwarded(&r->x->head)))) {
         local_error(r, 403, "AccessDenied",
                     "requests from other machines need the agent's token");
         return false;

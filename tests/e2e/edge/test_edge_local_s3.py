@@ -264,3 +264,13 @@ def test_no_grant_lock_or_key_is_dropped_in_silence(make_agent):
         assert a.ask("PUT", "/bucket/k", b"1", {name: "x"})[0] == 501
         assert a.ask("POST", "/bucket/k?uploads", None, {name: "x"})[0] == 501
     a.put("bucket/k", b"1", x_amz_server_side_encryption_bucket_key_enabled="false")
+
+
+def test_a_proxy_on_the_device_does_not_stand_in_for_the_token(make_agent, tmp_path):
+    (tmp_path / "token").write_text("t" * 32)
+    (tmp_path / "token").chmod(0o600)
+    a = make_agent("--token-file", str(tmp_path / "token"))
+    a.put("bucket/k", b"1")
+    for name in "X-Forwarded-For", "X-Real-IP", "Forwarded":
+        assert a.ask("HEAD", "/bucket/k", None, {name: "x"})[0] == 403
+        assert a.ask("HEAD", "/bucket/k", None, {name: "x", "Authorization": "Bearer " + "t" * 32})[0] == 200
