@@ -606,6 +606,23 @@ static void add_connection(struct http_server *s, int fd)
     loop_add_fd(s->loop, &c->fd, c->events);
 }
 
+/* Senders need not wait for the answer to a PUT, which a commit delay can hold
+ * back for an hour. The object is stored without its connection. Returns false
+ * if no such sender has left. */
+static bool drop_deserted(struct http_server *s)
+{
+    LIST_EACH (node, &s->connections) {
+        struct connection *c = LIST_OF(node, struct connection, node);
+
+        if (c->phase == ANSWER && c->ended &&
+            strcmp(c->x.head.method, "PUT") == 0) {
+            break_connection(c);
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_accepted(struct acceptor *a, const struct accepted *c, bool full)
 {
     static const char busy[] =
@@ -617,7 +634,7 @@ static void on_accepted(struct acceptor *a, const struct accepted *c, bool full)
 
     if (full) {
         send(c->fd, busy, sizeof busy - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
-    } else if (s->count >= HTTP_CONNECTIONS_MAX) {
+    } else if (s->count >= HTTP_CONNECTIONS_MAX && !drop_deserted(s)) {
         linger(&s->lingers, c->fd, busy, sizeof busy - 1);
     } else {
         if (s->count == 0) {

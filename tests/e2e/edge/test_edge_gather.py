@@ -6,6 +6,7 @@ the test plays byte by byte.
 """
 import base64
 import json
+import socket
 
 import pytest
 
@@ -249,3 +250,14 @@ def test_delayed_messages_share_a_write_across_connections(make_device):
         assert d.status()["syncs"] == 1
         d.flush()
     assert values(d, "") == [[1, 2, 3]]
+
+
+def test_senders_that_do_not_wait_use_up_no_connections(make_device):
+    d = make_device()
+    give(d, {"gather": [{"wait": "1h", "commit_delay": "1h"}]})
+    for i in range(300):
+        with socket.create_connection(("127.0.0.1", d.port)) as s:
+            s.sendall(b"PUT /this-device/r HTTP/1.1\r\nHost: agent\r\nContent-Length: 3\r\n\r\n%3d" % i)
+        util.eventually(lambda: d.status()["gathered_readings"] == i + 1, every=0.001)
+    d.flush()
+    assert values(d, "") == [list(range(300))]
