@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/settings/config.h"
+#include "base/text.h"
 #include "crypto/seal/age.h"
 #include "edge-agent/intake/gather.h"
 #include "edge-agent/intake/intake_internal.h"
@@ -396,14 +397,19 @@ static int add_subject(struct intake_put *p, const struct gather_reading *r,
     const char *pairs[2 + sizeof r->meta.pairs / sizeof(char *)] = {
         known ? r->rule->subject : EDGE_UNSORTED_BY,
         known ? r->subject.value : r->rule->subject};
-    const struct intake_what what = {
-        .content_type = r->meta.content_type,
-        .meta = pairs,
-        .meta_count = r->meta.count + 1,
-        .headers = (const char *const *)r->meta.headers,
-        .header_count = r->meta.header_count};
+    struct intake_what what = {.content_type = r->meta.content_type,
+                               .meta = pairs,
+                               .meta_count = 1,
+                               .headers = (const char *const *)r->meta.headers,
+                               .header_count = r->meta.header_count};
 
-    memcpy(pairs + 2, r->meta.pairs, sizeof r->meta.pairs);
+    /* A store would join two fields of one name, and no erasure would match. */
+    for (size_t i = 0; i < 2 * r->meta.count; i += 2) {
+        if (!text_ieq(r->meta.pairs[i], pairs[0])) {
+            pairs[2 * what.meta_count] = r->meta.pairs[i];
+            pairs[2 * what.meta_count++ + 1] = r->meta.pairs[i + 1];
+        }
+    }
     buf_clear(&p->meta);
     return intake_meta_write(&p->meta, &what, &p->in->rules, err);
 }

@@ -261,3 +261,11 @@ def test_senders_that_do_not_wait_use_up_no_connections(make_device):
         util.eventually(lambda: d.status()["gathered_readings"] == i + 1, every=0.001)
     d.flush()
     assert values(d, "") == [list(range(300))]
+
+
+def test_an_empty_header_does_not_spoil_the_subject(make_device):
+    d = make_device("--reveal-subject", "person")
+    give(d, {"gather": [{"subject": "person"}]})
+    d.give("long", json.dumps({"person": 17, "pad": "x" * 5000}), x_amz_meta_person="", x_amz_meta_unit="C")
+    d.flush()
+    assert {"person": "17", "unit": "C"}.items() <= d.read("long")[1]["Metadata"].items()
