@@ -885,8 +885,16 @@ int intake_put_gathered(struct intake *in, const struct intake_what *what,
     if (code != 0) {
         return code;
     }
+    /* Lines and labels were redacted when they came. A later policy must not
+     * take the subject from an object that says it is sorted by it. */
     redact_stream_free(p->redact);
     p->redact = NULL;
+    buf_clear(&p->meta);
+    code = intake_meta_write(&p->meta, what, &(struct intake_rules){0}, err);
+    if (code != 0) {
+        intake_put_abort(p);
+        return code;
+    }
     buf_append(&p->meta, marks->data, marks->len);
     return put_all(p, text, what->size, NULL, NULL, err);
 }

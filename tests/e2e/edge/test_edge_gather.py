@@ -269,3 +269,17 @@ def test_an_empty_header_does_not_spoil_the_subject(make_device):
     d.give("long", json.dumps({"person": 17, "pad": "x" * 5000}), x_amz_meta_person="", x_amz_meta_unit="C")
     d.flush()
     assert {"person": "17", "unit": "C"}.items() <= d.read("long")[1]["Metadata"].items()
+
+
+def test_redaction_leaves_the_metadata_of_gathered_objects_alone(make_device):
+    d = make_device("--reveal-subject", "person")
+    policy = {"report": "1s", "idle_report": "1s", "gather": [{"subject": "person", "wait": "24h"}]}
+    version = give(d, policy)
+    for _ in range(2):
+        d.give("r", '{"person": 17}')
+    policy["redact"] = {"metadata": ["person", "readings"]}
+    assert edge(d.store, d.name, given=policy).returncode == 0  # A flush would close the object first.
+    util.eventually(lambda: d.status()["policy_version"] > version)
+    d.flush()
+    (name,) = d.versions()
+    assert {"person": "17", "sorted-by": "person", "readings": "2"}.items() <= d.read(name)[1]["Metadata"].items()
