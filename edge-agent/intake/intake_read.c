@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/number.h"
 #include "base/wire.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "policy/metadata.h"
@@ -187,12 +188,42 @@ void intake_envelope_close(struct intake_envelope *e)
     }
 }
 
+/* So many bytes of zstd unfold to a megabyte at most. */
+#define UNSHRINK_STEP 64
+
 struct intake_read {
     struct intake_envelope *envelope;
     struct seal_opener *opener;
     struct unshrink *unshrink; /* when it was shrunk */
     struct buf sealed, text;
+    size_t given; /* of the text */
+    bool more;    /* follows the text */
 };
+
+/* Replaces the text by that of the next run, which may be empty. */
+static int open_run(struct intake_read *r, struct err *err)
+{
+    size_t opened = 0;
+    int code;
+
+    buf_clear(&r->sealed);
+    buf_clear(&r->text);
+    r->given = 0;
+    code = intake_envelope_next(r->envelope, &r->sealed, &r->more, err);
+    if (code != 0) {
+        return code;
+    }
+    buf_reserve(&r->text, SEAL_OPEN_UPDATE_MAX(r->sealed.len) + SEAL_CHUNK);
+    code = seal_opener_update(r->opener, r->sealed.data, r->sealed.len,
+                              r->text.data, &opened, err);
+    r->text.len = opened;
+    if (code == 0 && !r->more) {
+        code = seal_opener_final(r->opener, r->text.data + r->text.len, &opened,
+                                 err);
+        r->text.len += code == 0 ? opened : 0;
+    }
+    return code;
+}
 
 int intake_read_open(struct intake *in, uint64_t id, struct intake_read **out,
                      struct err *err)
@@ -220,51 +251,58 @@ int intake_read_open(struct intake *in, uint64_t id, struct intake_read **out,
         return code;
     }
     r->opener = seal_opener_new(&in->local, 1);
+    /* Only the envelope knows whether local reads were on when it was sealed.
+     */
+    code = open_run(r, err);
+    if (code != 0) {
+        intake_read_close(r);
+        return code != ERR_DENIED ? code
+                                  : err_set(err, ERR_DENIED,
+                                            "the object was sealed before "
+                                            "local reads were turned on");
+    }
     *out = r;
     return 0;
 }
 
-/* What was opened, as it was before sealing. */
-static int give_text(struct intake_read *r, bool last, struct buf *out,
-                     struct err *err)
+/* Gives some of the text, as it was before it was shrunk. */
+static int unfold(struct intake_read *r, struct buf *out, struct err *err)
 {
-    bool shrunk = (r->text.len > 0 || last) &&
-                  (seal_opener_flags(r->opener) & SEAL_FLAG_ZSTD) != 0;
+    size_t enough = out->len + SEAL_CHUNK;
     int code = 0;
 
-    if (!shrunk) {
-        buf_append(out, r->text.data, r->text.len);
-        return 0;
-    }
     if (r->unshrink == NULL) {
         r->unshrink = unshrink_new();
     }
-    code = unshrink_update(r->unshrink, r->text.data, r->text.len, out, err);
-    return code == 0 && last ? unshrink_final(r->unshrink, err) : code;
+    while (code == 0 && r->given < r->text.len && out->len < enough) {
+        size_t len = (size_t)smaller_u64(r->text.len - r->given, UNSHRINK_STEP);
+
+        code = unshrink_update(r->unshrink, r->text.data + r->given, len, out,
+                               err);
+        r->given += len;
+    }
+    return code == 0 && !r->more && r->given == r->text.len
+               ? unshrink_final(r->unshrink, err)
+               : code;
 }
 
 int intake_read_next(struct intake_read *r, struct buf *out, bool *more,
                      struct err *err)
 {
-    size_t opened = 0;
-    int code;
+    int code = r->more && r->given == r->text.len ? open_run(r, err) : 0;
 
-    buf_clear(&r->sealed);
-    buf_clear(&r->text);
-    code = intake_envelope_next(r->envelope, &r->sealed, more, err);
     if (code != 0) {
         return code;
     }
-    buf_reserve(&r->text, SEAL_OPEN_UPDATE_MAX(r->sealed.len) + SEAL_CHUNK);
-    code = seal_opener_update(r->opener, r->sealed.data, r->sealed.len,
-                              r->text.data, &opened, err);
-    r->text.len = opened;
-    if (code == 0 && !*more) {
-        code = seal_opener_final(r->opener, r->text.data + r->text.len, &opened,
-                                 err);
-        r->text.len += code == 0 ? opened : 0;
+    if ((r->text.len > 0 || !r->more) &&
+        (seal_opener_flags(r->opener) & SEAL_FLAG_ZSTD) != 0) {
+        code = unfold(r, out, err);
+    } else {
+        buf_append(out, r->text.data, r->text.len);
+        r->given = r->text.len;
     }
-    return code == 0 ? give_text(r, !*more, out, err) : code;
+    *more = r->more || r->given < r->text.len;
+    return code;
 }
 
 void intake_read_close(struct intake_read *r)

@@ -18,6 +18,7 @@ import pytest
 from rig.edge import edge_agent
 from rig.edge import edge_at_store
 from rig.edge import edge_device
+from rig.edge import edge_policy
 from rig import util
 
 MIB = 1 << 20
@@ -274,3 +275,26 @@ def test_a_proxy_on_the_device_does_not_stand_in_for_the_token(make_agent, tmp_p
     for name in "X-Forwarded-For", "X-Real-IP", "Forwarded":
         assert a.ask("HEAD", "/bucket/k", None, {name: "x"})[0] == 403
         assert a.ask("HEAD", "/bucket/k", None, {name: "x", "Authorization": "Bearer " + "t" * 32})[0] == 200
+
+
+def test_an_object_from_before_local_reads_is_denied(make_device):
+    d = make_device()
+    policy = {"keep": [{"prefix": "cam/", "size": "16MiB"}]}
+    edge_policy.give(d, policy)
+    d.give("cam/small", b"1")
+    d.give("cam/large", util.blob(200_000))
+    edge_policy.give(d, {**policy, "local_read": True})
+    for name in "small", "large":
+        assert d.ask("GET", "/this-device/cam/" + name)[0] == 403
+
+
+def test_a_read_unfolds_little_at_a_time(make_agent):
+    def peak():
+        with open(f"/proc/{a.process.pid}/status", encoding="ascii") as f:
+            return int(re.search(r"VmHWM:\s*(\d+)", f.read())[1]) * 1024
+
+    a = make_agent("--local-read", "--zstd")
+    a.put("bucket/zeros", bytes(32 * MIB))
+    before = peak()
+    assert a.ask("GET", "/bucket/zeros", None, {"Range": "bytes=0-3"})[1] == bytes(4)
+    assert peak() - before < 16 * MIB
