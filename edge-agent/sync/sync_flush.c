@@ -88,6 +88,9 @@ static void collect(struct sync *s, struct flush_waiter *w)
         return;
     }
     intake_flush(s->intake); /* withheld pieces would hold up the flush */
+    /* The index shows an object only once it is durable. If the write fails,
+     * those who wait for it are told. */
+    (void)spool_commit(s->spool, NULL);
     w->through = spool_coming_id(s->spool) - 1;
     if (!debt.blocked) {
         w->collected = true;

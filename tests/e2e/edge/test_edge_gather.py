@@ -283,3 +283,14 @@ def test_redaction_leaves_the_metadata_of_gathered_objects_alone(make_device):
     d.flush()
     (name,) = d.versions()
     assert {"person": "17", "sorted-by": "person", "readings": "2"}.items() <= d.read(name)[1]["Metadata"].items()
+
+
+@pytest.mark.parametrize("flags, rule", [([], {"commit_delay": "1h"}), (["--commit-delay", "30s"], {})])
+def test_a_flush_delivers_readings_that_wait_for_their_write(make_device, flags, rule):
+    d = make_device(*flags)
+    give(d, {"gather": [{"wait": "1h", **rule}], "hours": util.distant_hours()})
+    with socket.create_connection(("127.0.0.1", d.port)) as s:
+        s.sendall(b"PUT /this-device/r HTTP/1.1\r\nHost: agent\r\nContent-Length: 1\r\n\r\n7")
+    util.eventually(lambda: d.status()["gathered_readings"] == 1, every=0.001)
+    assert d.command("flush").returncode == 0
+    assert values(d, "") == [[7]]
