@@ -43,7 +43,7 @@ struct statement {
 /* Statements often share a condition: each is kept, and judged, once. */
 struct shared {
     struct condition *condition;
-    char *text; /* operator, key and values */
+    char *text; /* version, operator, key and values */
     uint32_t hash;
 };
 

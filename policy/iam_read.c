@@ -252,15 +252,17 @@ static int read_principal(const struct reading *r, const struct json_node *n,
     return rc;
 }
 
-/* What makes conditions the same; free(). Lengths keep values apart. */
+/* Returns all that condition_make is given, so that equal texts mean equal
+ * conditions. Lengths keep values apart. The caller frees the text. */
 static char *condition_text(const char *op, const struct json_node *k,
-                            uint32_t *hash)
+                            bool vars, uint32_t *hash)
 {
     struct buf b = {0};
     size_t count;
     const struct json_node *n = items_of(k, &count);
 
-    buf_printf(&b, "%zu:%s%zu:%s", strlen(op), op, strlen(k->name), k->name);
+    buf_printf(&b, "%d:%zu:%s%zu:%s", vars, strlen(op), op, strlen(k->name),
+               k->name);
     for (; count > 0; count--, n = n->next) {
         buf_printf(&b, "%d:%zu:%s", (int)n->kind, strlen(n->text), n->text);
     }
@@ -278,7 +280,7 @@ static int share_condition(const struct reading *r, const char *op,
     struct shared s = {0};
     int rc;
 
-    s.text = condition_text(op, k, &s.hash);
+    s.text = condition_text(op, k, r->vars, &s.hash);
     for (size_t i = 0; i < p->shared_count; i++) {
         if (p->shared[i].hash == s.hash &&
             strcmp(p->shared[i].text, s.text) == 0) {

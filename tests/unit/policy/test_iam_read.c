@@ -1,6 +1,7 @@
 /* test_iam_read.c: which policies are refused.
  *
- * Goal: a malformed policy is refused with the place and the reason.
+ * Goal: a malformed policy is refused with the place and the reason, and each
+ * document is read by its own version.
  * Method: tables of documents and their errors; documents beyond the limits.
  */
 #include <setjmp.h>
@@ -221,12 +222,46 @@ static void bounds_are_refused(void **state)
     free(big);
 }
 
+static void each_document_reads_a_common_condition_by_its_version(void **state)
+{
+#define OLD "{\"Statement\":["
+#define IF_OWN \
+    ",\"Condition\":{\"StringEquals\":{\"s3:prefix\":\"${s3:prefix}\"}}}"
+#define DENY_ALL "{\"Effect\":\"Deny\",\"Action\":\"*\",\"Resource\":\"*\""
+    static const struct {
+        const char *first, *second;
+        enum iam_effect effect;
+    } table[] = {
+        {OLD DENY_ALL IF_OWN END, V12 DENY_ALL IF_OWN END, IAM_DENY},
+        {V12 ANY_GET IF_OWN END, OLD DENY_ALL IF_OWN END, IAM_ALLOW},
+    };
+    const char *prefix = "a";
+    const struct iam_request q = {
+        .action = "s3:getobject",
+        .resource = "arn:aws:s3:::b/a",
+        .keys = &(struct iam_key){"s3:prefix", &prefix, 1},
+        .key_count = 1};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
+        const struct iam_text texts[] = {
+            {table[i].first, strlen(table[i].first), NULL},
+            {table[i].second, strlen(table[i].second), NULL}};
+        struct iam_policy *p = NULL;
+        assert_int_equal(iam_read_all(IAM_IDENTITY, NULL, texts, 2, &p, NULL),
+                         0);
+        assert_int_equal(iam_explain(p, &q).effect, table[i].effect);
+        iam_free(p);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_malformed_policy_is_refused_with_its_place),
         cmocka_unit_test(what_s3_does_not_know_is_refused_in_new_policies),
         cmocka_unit_test(bounds_are_refused),
+        cmocka_unit_test(each_document_reads_a_common_condition_by_its_version),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
