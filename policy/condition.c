@@ -285,26 +285,45 @@ static int find_operator(const char *name, struct condition *c, struct err *err)
     return 0;
 }
 
+/* Skips @head if *@s begins with it, and returns true then. */
+static bool skip_head(const char **s, const char *head)
+{
+    const bool found = text_starts(*s, head);
+
+    *s += found ? strlen(head) : 0;
+    return found;
+}
+
 /* @s is a master key's name, alias or ARN, or a pattern for them. A name may
  * contain slashes, but no colon. s3_sse_key_name reads the same spellings in
- * requests. */
+ * requests. The last part of an ARN begins with the kind of its resource:
+ *
+ *     kind                 the names that "KIND/a" stands for
+ *     key, *key            a
+ *     alias, *alias        a
+ *     a star alone         a, and all that end with "/a"
+ *
+ * Behind the kind, a star is a part of the name. */
 static char *master_key_arn(const char *s)
 {
-    static const char *const heads[] = {"key/", "*key/", "*/", "*alias/",
-                                        "alias/"};
     const char *colon;
+    bool any_kind = false;
 
     while ((colon = next_colon(s, true)) != NULL) {
         s = colon + 1;
     }
-    for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
-        s += text_starts(s, heads[i]) ? strlen(heads[i]) : 0;
+    if (!skip_head(&s, "key/") && !skip_head(&s, "*key/")) {
+        any_kind = skip_head(&s, "*/");
+    }
+    if (skip_head(&s, "alias/") || skip_head(&s, "*alias/")) {
+        any_kind = false;
     }
     /* Of AWS's own keys, only the one for S3 has a counterpart here. */
     if (strcmp(s, "aws/s3") == 0 || strcmp(s, "aws/*") == 0) {
-        s = "s3";
+        return mem_strdup(MASTER_KEY_ARN "s3");
     }
-    return mem_printf(MASTER_KEY_ARN "%s", s);
+    return mem_printf("%.*s%s/%s", (int)strlen(MASTER_KEY_ARN) - 1,
+                      MASTER_KEY_ARN, any_kind ? "*" : "", s);
 }
 
 static int add_value(struct condition *c, const struct json_node *n, bool vars,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
@@ -98,6 +99,32 @@ static size_t next_code(struct pattern *p, const char *s, uint16_t *code,
     return 1;
 }
 
+/* Returns @s with its letters folded, except in variables. The name of a key
+ * ignores only the case of ASCII letters, and a value is folded when it is put
+ * in. */
+static char *fold_literals(const char *s, int flags)
+{
+    struct buf out = {0};
+    size_t len;
+
+    buf_str(&out, "");
+    while (*s != '\0') {
+        const char *variable =
+            (flags & PATTERN_VARS) != 0 ? strstr(s, "${") : NULL;
+        char *folded;
+
+        len = variable != NULL ? (size_t)(variable - s) : strlen(s);
+        folded = unicode_fold(s, len);
+        buf_str(&out, folded);
+        free(folded);
+        s += len;
+        len = strcspn(s, "}");
+        buf_append(&out, s, len);
+        s += len;
+    }
+    return (char *)buf_take(&out, &len);
+}
+
 int pattern_make(struct pattern *p, const char *s, int flags, struct err *err)
 {
     size_t len = strlen(s);
@@ -109,7 +136,7 @@ int pattern_make(struct pattern *p, const char *s, int flags, struct err *err)
                        IAM_PATTERN_MAX);
     }
     if ((flags & PATTERN_FOLD) != 0) {
-        s = folded = unicode_fold(s, len);
+        s = folded = fold_literals(s, flags);
         len = strlen(s);
     }
     *p = (struct pattern){.flags = flags};

@@ -46,6 +46,7 @@ static const struct iam_key context[] = {
     {"aws:currenttime", now, 1},     {"aws:principalarn", arn, 1},
     {"aws:tagkeys", tags, 2},        {"my:star", star_name, 1},
     {"my:word", letters, 1},         {"aws:principalaccount", account, 1},
+    {"my:Équipe", name_ann, 1},
 };
 static const struct iam_request ann_gets = {
     .principal = "arn:aws:iam::111122223333:user/ann",
@@ -161,6 +162,10 @@ static void conditions_hold_as_documented(void **state)
         {"\"StringEqualsIgnoreCase\":{\"my:word\":\"öⱥΣ€𐐨\"}", true},
         {"\"StringEqualsIgnoreCase\":{\"my:word\":\"oⱥΣ€𐐨\"}", false},
         {"\"StringNotEqualsIgnoreCase\":{\"my:word\":\"${my:word}\"}", false},
+        {"\"StringEqualsIgnoreCase\":{\"aws:username\":\"${MY:Équipe}\"}",
+         true},
+        {"\"StringEqualsIgnoreCase\":{\"my:word\":\"Ö${aws:no, 'Ⱥ'}Σ€𐐀\"}",
+         true},
         {"\"Bool\":{\"aws:SecureTransport\":\"true\"},"
          "\"StringEquals\":{\"aws:username\":\"bob\"}",
          false},
@@ -194,6 +199,10 @@ static void a_master_key_keeps_the_slashes_of_its_name(void **state)
         {"alias/${aws:username}/a", "ann/a", "a"},
         {"*key/team/*", "team/a", "other"},
         {"*/a", "a", "b"},
+        {"*/a", "team/a", "team-a"},
+        {"arn:aws:kms:::key/*/a", "team/a", "a"},
+        {"key/*/*", "team/a", "a"},
+        {"*/aws/s3", "s3", "team/s3"},
         {"key/a", "a", "b"},
         {"alias/aws/s3", "s3", "other"},
         {"alias/aws/*", "s3", "other"},
