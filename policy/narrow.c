@@ -147,11 +147,20 @@ static void statements_free(struct statements *s)
 
 /* ---- comparing policies ---- */
 
+/* In a policy, a number or a truth value means the same in quotes. */
+static const char *text_of(const struct json_node *n)
+{
+    if (n->kind == JSON_TRUE || n->kind == JSON_FALSE) {
+        return n->kind == JSON_TRUE ? "true" : "false";
+    }
+    return n->text;
+}
+
 static bool is_listed(const struct json_node *list,
                       const struct json_node *item)
 {
     EACH_ITEM (n, list) {
-        if (n->kind == item->kind && strcmp(n->text, item->text) == 0) {
+        if (strcmp(text_of(n), text_of(item)) == 0) {
             return true;
         }
     }

@@ -529,6 +529,9 @@ static void only_a_difference_in_meaning_is_an_excess(void **state)
         enum narrow_excess excess;
     } table[] = {
         {JOINED("Allow"), SPLIT("Allow"), NARROW_NO_EXCESS},
+        {PREFIXES("10"), PREFIXES("[\"10\"]"), NARROW_NO_EXCESS},
+        {PREFIXES("\"false\""), PREFIXES("[false]"), NARROW_NO_EXCESS},
+        {PREFIXES("true"), PREFIXES("false"), NARROW_ALLOWS_MORE},
         {ALL "," SPLIT("Deny"), ALL "," JOINED("Deny"), NARROW_NO_EXCESS},
         {RULE("Allow", "\"s3:getobject\"", IN("*")), SPLIT("Allow"),
          NARROW_NO_EXCESS},
