@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "policy/acl.h"
+#include "policy/action_keys.h"
 #include "policy/condition.h"
 #include "policy/iam_scope.h"
 #include "policy/iam_statement.h"
@@ -32,6 +33,8 @@ static const struct {
     {"s3:GetObjectTagging", "s3:GetObjectVersionTagging", NULL},
     {"s3:PutObjectTagging", "s3:PutObjectVersionTagging", NULL},
     {"s3:DeleteObjectTagging", "s3:DeleteObjectVersionTagging", NULL},
+    {"s3:GetObjectAcl", "s3:GetObjectVersionAcl", NULL},
+    {"s3:PutObjectAcl", "s3:PutObjectVersionAcl", NULL},
 };
 
 static const struct {
@@ -278,13 +281,39 @@ static void add_name(struct buf *names, const char *name)
     }
 }
 
+/* Returns true if the examined Deny refuses a request for @action, and the
+ * document lets it pass as @of_version. */
+static bool version_gets_around(struct search *s, const char *action,
+                                const char *of_version)
+{
+    static const char *const canned[] = {
+        NULL, "public-read", "public-read-write", "authenticated-read"};
+    const size_t count = action_has_key(action, CANNED_KEY) &&
+                                 action_has_key(of_version, CANNED_KEY)
+                             ? COUNT(canned)
+                             : 1;
+
+    if (!iam_scope_has_action(s->deny, action) ||
+        iam_scope_has_action(s->deny, of_version)) {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct bypass b = {.action = of_version,
+                                 .key = canned[i] != NULL ? CANNED_KEY : NULL,
+                                 .value = canned[i]};
+        if (matches_acl(s->deny, b.key, b.value) && !is_denied(s, &b)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void find_open_versions(struct search *s, struct buf *names)
 {
     for (size_t i = 0; i < COUNT(version_actions); i++) {
-        const struct bypass b = {.action = version_actions[i].of_version};
-        if (iam_scope_has_action(s->deny, version_actions[i].action) &&
-            !iam_scope_has_action(s->deny, b.action) && !is_denied(s, &b)) {
-            add_name(names, b.action);
+        if (version_gets_around(s, version_actions[i].action,
+                                version_actions[i].of_version)) {
+            add_name(names, version_actions[i].of_version);
             add_name(names, version_actions[i].also);
         }
     }
@@ -321,6 +350,11 @@ static void find_open_grants(struct search *s, struct buf *names)
                    matches_acl(s->deny, CANNED_KEY, "public-read-write");
     bool signers = matches_acl(s->deny, CANNED_KEY, "authenticated-read");
 
+    /* A request cannot have both a canned ACL and grant headers. So a Deny that
+     * holds without a canned ACL also refuses grant headers. */
+    if (matches_acl(s->deny, NULL, NULL)) {
+        return;
+    }
     for (size_t i = 0; i < COUNT(grant_headers); i++) {
         const struct grant_header *header = &grant_headers[i];
         if ((anybody && can_grant(s, header, ACL_ALL_USERS)) ||
@@ -330,17 +364,14 @@ static void find_open_grants(struct search *s, struct buf *names)
     }
 }
 
-static void examine(struct search *s, size_t number, deny_gap_fn *fn, void *arg)
+static void examine(struct search *s, size_t number, enum deny_gap kind,
+                    deny_gap_fn *fn, void *arg)
 {
     static const char *const advice[DENY_GAP_KINDS] = {
         [DENY_GAP_GRANTS] = "grant headers get around the Deny on " CANNED_KEY
                             " and can make data public; add a Deny for each of",
         [DENY_GAP_VERSIONS] =
             "a request that names a version gets around the Deny; also deny"};
-    /* A request cannot have both a canned ACL and grant headers. So a Deny that
-     * holds without a canned ACL also refuses grant headers. */
-    enum deny_gap kind =
-        matches_acl(s->deny, NULL, NULL) ? DENY_GAP_VERSIONS : DENY_GAP_GRANTS;
     struct buf names = {0};
 
     if (kind == DENY_GAP_VERSIONS) {
@@ -372,7 +403,8 @@ void deny_gaps_find(const char *policy, deny_gap_fn *fn, void *arg)
     for (s.deny = json_tree_first(s.statements); s.deny != NULL;
          s.deny = json_tree_next(s.statements, s.deny), number++) {
         if (iam_statement_denies(s.deny)) {
-            examine(&s, number, fn, arg);
+            examine(&s, number, DENY_GAP_GRANTS, fn, arg);
+            examine(&s, number, DENY_GAP_VERSIONS, fn, arg);
         }
     }
     json_tree_free(tree);

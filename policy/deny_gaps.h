@@ -20,7 +20,7 @@ enum deny_gap {
 /* @text names the statement and the remedy. It quotes nothing of the policy. */
 typedef void deny_gap_fn(void *arg, enum deny_gap kind, const char *text);
 
-/* Calls @fn at most once for each statement. A @policy that is not
+/* Calls @fn at most once for each statement and kind. A @policy that is not
  * JSON has no gaps. */
 void deny_gaps_find(const char *policy, deny_gap_fn *fn, void *arg);
 

@@ -1,6 +1,7 @@
 """Goal: `godwit status` names each stored Deny that a version's id or a grant header gets around, and no other.
 
 Method: for a table of policies, the advice is compared with what real requests achieve."""
+import functools
 import json
 
 import pytest
@@ -50,7 +51,8 @@ def await_places(store, kind, expected):
 def reaches_version(s3, bucket):
     return any(code(call, Bucket=bucket, Key="k") == "AccessDenied"
                and code(call, Bucket=bucket, Key="k", VersionId="null") == "OK"
-               for call in (s3.get_object, s3.get_object_tagging, s3.delete_object))
+               for call in (s3.get_object, s3.get_object_tagging, s3.get_object_acl,
+                            functools.partial(s3.put_object_acl, ACL="public-read"), s3.delete_object))
 
 
 def publishes(s3, bucket):
@@ -74,6 +76,11 @@ VERSION_POLICIES = [
     (False, [deny(action, None, NotResource=arn("BUCKET/a")) for action in ("s3:GetObject", VERSION)]),
     (False, [deny(action, Condition=PLAIN) for action in ("s3:GetObject", VERSION)]),
     (False, [deny("s3:GetObject", "BUCKET/k*", Condition=PLAIN), deny(VERSION)]),
+    (True, [deny("s3:GetObjectAcl")]),
+    (True, [deny("s3:PutObjectAcl")]),
+    (True, [canned(action=["s3:PutObject", "s3:PutObjectAcl"])]),
+    (False, [canned(action="s3:PutObjectAcl"), canned("StringLike", "public-*", "s3:PutObjectVersionAcl")]),
+    (False, [canned(action=["s3:PutObject", "s3:GetObject"])]),
     (False, [deny("s3:GetObject*")]),
     (False, [deny("s3:PutObject")]),
     (False, [deny("s3:DeleteObjectVersion")])]
