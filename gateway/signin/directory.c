@@ -1,6 +1,7 @@
 #include "gateway/signin/directory.h"
 
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -234,22 +235,43 @@ void directory_close(struct directory *d)
 
 /* ---- the person ---- */
 
-enum { ACCOUNT_NAME, UID, CONTROL, EXPIRES, LOCK, LOCKED_SINCE };
+enum { ACCOUNT_NAME, UID, CONTROL, EXPIRES, LOCK, LOCKED_SINCE, END };
 
-#define PERSON_ATTRIBUTES                                                 \
-    {                                                                     \
-        [ACCOUNT_NAME] = "sAMAccountName", [UID] = "uid",                 \
-        [CONTROL] = "userAccountControl", [EXPIRES] = "accountExpires",   \
-        [LOCK] = "nsAccountLock", [LOCKED_SINCE] = "pwdAccountLockedTime" \
+#define PERSON_ATTRIBUTES                                                  \
+    {                                                                      \
+        [ACCOUNT_NAME] = "sAMAccountName", [UID] = "uid",                  \
+        [CONTROL] = "userAccountControl", [EXPIRES] = "accountExpires",    \
+        [LOCK] = "nsAccountLock", [LOCKED_SINCE] = "pwdAccountLockedTime", \
+        [END] = "pwdEndTime"                                               \
     }
 
-/* How OpenLDAP marks an entry that an administrator has locked. */
-#define LOCKED_FOR_EVER "000001010000Z"
+/* OpenLDAP marks an entry that an administrator has locked with a time on this
+ * day, which has several spellings. */
+#define LOCKED_FOR_EVER "00000101"
 
 struct user_search {
     struct directory_person *who;
     char *uid; /* as the entry has it, because memberUid heeds case */
 };
+
+/* @when is a Generalized Time (RFC 4517), such as 20300601120000Z. It may lack
+ * the seconds and the minutes, and may have a fraction and an offset. */
+static bool has_passed(const char *when)
+{
+    char t[] = "00000000000000", text[TEXT_TIME_MAX];
+    const size_t digits = strspn(when, "0123456789");
+    const char *zone = when + strcspn(when, "Z+-");
+    uint64_t ms;
+
+    memcpy(t, when, digits < strlen(t) ? digits : strlen(t));
+    snprintf(text, sizeof text, "%.4s-%.2s-%.2sT%.2s:%.2s:%.2s%.5s%s", t, t + 4,
+             t + 6, t + 8, t + 10, t + 12, zone,
+             strlen(zone) == strlen("+01") ? "00" : "");
+    if (text_parse_rfc3339(text, &ms)) {
+        return ms < clock_real_ms();
+    }
+    return digits >= strlen("YYYYMMDDHH") && strcmp(t, "1971") < 0;
+}
 
 static bool is_disabled(const char *const *values)
 {
@@ -262,7 +284,8 @@ static bool is_disabled(const char *const *values)
             expires / AD_TICKS_PER_MS < clock_real_ms() + AD_EPOCH_MS) ||
            (values[LOCK] != NULL && text_ieq(values[LOCK], "true")) ||
            (values[LOCKED_SINCE] != NULL &&
-            strcmp(values[LOCKED_SINCE], LOCKED_FOR_EVER) == 0);
+            text_starts(values[LOCKED_SINCE], LOCKED_FOR_EVER)) ||
+           (values[END] != NULL && has_passed(values[END]));
 }
 
 static void take_user(void *arg, const char *dn, const char *const *values)

@@ -50,7 +50,7 @@ void ldap_link_renew(struct ldap_link *l);
 int ldap_link_bind(struct ldap_link *l, const char *dn, const char *password,
                    struct err *err);
 
-#define LDAP_LINK_ATTRIBUTES 6
+#define LDAP_LINK_ATTRIBUTES 7
 
 struct ldap_link_search {
     const char *base;

@@ -253,6 +253,20 @@ def test_only_an_administrators_lock_in_openldap_ends_sessions(store, raw, offic
     assert sessions["guessed"].may() == "get"
 
 
+@pytest.mark.parametrize("name, attribute, value, disabled", [
+    ("seconds", "pwdAccountLockedTime", "00000101000000Z", True),
+    ("ended", "pwdEndTime", "20200101000000Z", True),
+    ("offset", "pwdEndTime", "202001010000.5+0200", True),
+    ("always", "pwdEndTime", "000001010000Z", True),
+    ("lasting", "pwdEndTime", "29990101000000Z", False)])
+def test_openldap_has_several_ways_to_disable_an_entry(store, office, name, attribute, value, disabled):
+    office.add(person(name), group(name, person_dn(name)))
+    rule(store, group_dn(name), "readonly")
+    office.replace(person_dn(name), attribute, value)
+    answer = store.cli("provider", "test", "office", "--user", name, check=False)
+    assert (b"is disabled" in answer.stderr, answer.returncode != 0) == (disabled, disabled)
+
+
 def test_nothing_needs_the_directory_to_start(store, raw, office):
     ann = session(raw, "ann")
     office.stop()
