@@ -533,11 +533,12 @@ static enum entry_state read_state(struct directory *d, const char *dn)
     return rc == ERR_NOT_FOUND ? ENTRY_ABSENT : state;
 }
 
-bool directory_has_dropped(struct directory *d, const char *dn)
+bool directory_has_dropped(struct directory *d, const char *dn,
+                           const char *entry)
 {
     /* In a canonical DN, every comma separates two parts. */
     const char *comma = strchr(dn, ',');
-    const enum entry_state state = read_state(d, dn);
+    const enum entry_state state = read_state(d, entry);
 
     if (state != ENTRY_ABSENT) {
         return state == ENTRY_DISABLED;

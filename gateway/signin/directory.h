@@ -62,8 +62,10 @@ int directory_find(struct directory *d, const char *login, const char *password,
 
 /* Returns true if the entry with the canonical @dn is disabled, or is missing
  * from a parent that the reader can see. Unlike with directory_find, the base
- * and the user filter play no part in that answer. */
-bool directory_has_dropped(struct directory *d, const char *dn);
+ * and the user filter play no part in that answer. @entry is the DN as the
+ * directory spells it, because a directory may not know the canonical form. */
+bool directory_has_dropped(struct directory *d, const char *dn,
+                           const char *entry);
 
 /* Appends the person's condition keys, as a session's context has them. */
 void directory_context(const struct directory_person *who, struct buf *out);

@@ -73,6 +73,14 @@ static void log_end(const char *what, const struct record_row *p,
              record_row_text(person, PERSON_DN), "reason", reason, NULL);
 }
 
+/* Returns the person's DN as the directory spelled it at the last check. */
+static const char *entry_of(const struct record_row *row)
+{
+    return record_row_text(row, record_row_has(row, PERSON_KEYS_ENTRY)
+                                    ? PERSON_KEYS_ENTRY
+                                    : PERSON_DN);
+}
+
 /* Gives the person's keys the rights that a sign-in would now get. */
 static void confirm_keys(struct recheck *c, const struct record_row *p,
                          struct record_row *row,
@@ -80,6 +88,8 @@ static void confirm_keys(struct recheck *c, const struct record_row *p,
 {
     struct session_claims claims = {.made_ms = 0};
     struct buf context = {0};
+    const bool respelled = strcmp(entry_of(row), who->entry) != 0 &&
+                           record_row_set(row, PERSON_KEYS_ENTRY, who->entry);
     bool fits;
 
     directory_context(who, &context);
@@ -89,7 +99,8 @@ static void confirm_keys(struct recheck *c, const struct record_row *p,
         memcpy(claims.context, context.data, context.len);
         claims.context_len = context.len;
     }
-    if (person_keys_revise(row, fits ? &claims : NULL, clock_real_ms())) {
+    if (person_keys_revise(row, fits ? &claims : NULL, clock_real_ms()) ||
+        respelled) {
         store_row(c, row);
     }
     buf_free(&context);
@@ -102,7 +113,8 @@ static void end_keys(struct recheck *c, struct directory *d,
                      const struct record_row *p, struct record_row *row,
                      const char *reason)
 {
-    if (directory_has_dropped(d, record_row_text(row, PERSON_DN))) {
+    if (directory_has_dropped(d, record_row_text(row, PERSON_DN),
+                              entry_of(row))) {
         log_end("removing the access keys of a person", p, row, reason);
         remove_row(c, row);
     } else if (person_keys_revise(row, NULL, clock_real_ms())) {

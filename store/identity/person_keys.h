@@ -16,6 +16,8 @@
  *     provider       the name of the provider's row
  *     user           the person's name, /person:PROVIDER:LOGIN
  *     person         a hash of the provider and the person's id there
+ *     entry          the DN as the directory spells it; absent until a check
+ *                    finds that to differ from PERSON_DN
  *     context        a session's condition keys (session_token.h), in hex
  *     confirmed_ms   the time of the last confirmation; to save writes, it may
  *                    lag by up to an hour
@@ -37,6 +39,7 @@ struct session_claims;
 
 #define PERSON_KEY_ROWS PROVIDER_ROWS "keys:"
 #define PERSON_KEYS_USER "user"
+#define PERSON_KEYS_ENTRY "entry"
 /* The lowest cluster format version in which people may have access keys. An
  * older leader would not check in the LDAP directory whether the owner of a key
  * still has access. */

@@ -228,10 +228,11 @@ def test_keys_end_when_the_directory_drops_a_person(store, root, slapd):
 
 
 def test_only_evidence_about_an_entry_deletes_its_keys(store, root):
-    names = ["filtered", "unreadable", "hidden"]
+    names = ["filtered", "unreadable", "hidden", "renamed"]
     with contextlib.closing(Slapd(free_port(), free_port())) as own:
         outside = f"ou=outside,{BASE}"
-        dns = [person_dn("filtered"), person_dn("unreadable"), f"uid=hidden,{outside}"]
+        dns = [person_dn("filtered"), person_dn("unreadable"), f"uid=hidden,{outside}",
+               f"cn=WEIẞ,ou=people,{BASE}"]  # slapd does not know the small form of this letter
         own.add({"dn": outside, "objectClass": "organizationalUnit", "ou": "outside"},
                 *map(person, names, dns), group("staff", *dns))
         store.cli("provider", "add", "branch", *own.flags(), "--keys", "--recheck", "1s", *PATIENT,
@@ -240,12 +241,19 @@ def test_only_evidence_about_an_entry_deletes_its_keys(store, root):
         keys = [key_in(store, post(Session(store.raw(), by_password(store.raw(), name, ConfigName="branch")))).raw
                 for name in names]
 
+        # A check of the directory has seen everybody once it grants this.
+        own.add(group("writers", *dns))
+        store.cli("provider", "map", "branch", "--group", group_dn("writers"), "--attach", "writeonly")
+        eventually(lambda: {may(key) for key in keys} == {"get put"}, 120)
+
         own.replace(dns[0], "userAccountControl", "514")
+        own.replace(dns[3], "uid", "other")
         own.hide(f'dn.exact="{dns[1]}" attrs=objectClass,uid', f'dn.subtree="{outside}"')
-        eventually(lambda: [may(key) for key in keys] == [UNKNOWN] * 3, 120)
-        assert [states(root, f"branch:{name}") for name in names] == [[], ["disabled"], ["disabled"]]
+        eventually(lambda: [may(key) for key in keys] == [UNKNOWN] * 4, 120)
+        assert [states(root, f"branch:{name}") for name in names] == [[], *[["disabled"]] * 3]
         own.hide()
-        eventually(lambda: [may(key) for key in keys] == [UNKNOWN, "get", "get"], 120)
+        own.replace(dns[3], "uid", "renamed")
+        eventually(lambda: [may(key) for key in keys] == [UNKNOWN, *["get put"] * 3], 120)
         store.cli("provider", "rm", "branch")
 
 
