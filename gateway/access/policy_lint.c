@@ -301,7 +301,10 @@ static void check_texts(struct statement *s, const struct json_node *list,
             }
         }
         for (const char *at = n->text; (at = strstr(at, "${")) != NULL;) {
-            char *key = mem_strndup(at + 2, strcspn(at + 2, " ,}"));
+            /* As in a request, a blank before the key is a part of it. */
+            const size_t blanks = strspn(at + 2, " ");
+            char *key =
+                mem_strndup(at + 2, blanks + strcspn(at + 2 + blanks, " ,}"));
             if (strchr(key, ':') != NULL && !s->variables) {
                 say(s, LINT_IDLE, "variable", key,
                     "is plain text without the Version 2012-10-17", "");

@@ -40,6 +40,7 @@ def test_each_finding_is_a_warning(store):
         (on("id.example.com:email"), 'key "id.example.com:email" never occurs with s3:GetObject'),
         (on("aws:username", value="${aws:user}"), 'key "aws:user" never occurs here'),
         (on("aws:\x1b[2J"), 'key "aws:\\u001b[2J" never occurs here'),
+        (on("aws:username", value="${ aws:username }"), 'key " aws:username" never occurs here'),
         (statement("Allow", "s3:*", arn("b/${aws:name}/*")), 'key "aws:name" never occurs here'),
         (statement("Deny", [*both, "kms:Decrypt"]), 'action "kms:Decrypt" never occurs here'),
         (statement("Allow", "ec2:*"), 'action "ec2:*" never occurs here'),
