@@ -177,13 +177,12 @@ static int find_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
 {
     /* Nothing is shed for a record that cannot be written anyway. */
     int code = s->unwritable ? spool_save(s, err) : 0;
-    /* Above a bound that was lowered, the spool does not grow. But it shrinks
-     * by deliveries, and sheds no more than the new segment needs. */
-    uint64_t used_max = larger_u64(s->slot_max, spool_slots_used(s));
 
     while (code == 0) {
-        bool over =
-            s->slot_count > s->slot_max && spool_slots_used(s) >= used_max;
+        /* Above a bound that was lowered, only shedding gives room. So the
+         * spool shrinks by deliveries, and not by its losses. */
+        bool over = s->slot_count > s->slot_max && s->shed_slots == 0 &&
+                    spool_slots_used(s) >= s->slot_max;
         *slot = over ? SPOOL_NONE : free_slot(s);
         if (*slot != SPOOL_NONE && s->slots[*slot].failures > 0 &&
             s->slot_count < *slots_max && grow(s, NULL) == 0) {
@@ -316,6 +315,7 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
                                          .salt = head.salt,
                                          .failures = s->slots[slot].failures};
     s->active = slot;
+    s->shed_slots -= s->shed_slots > 0;
     s->peak_slots = (uint32_t)larger_u64(s->peak_slots, spool_slots_used(s));
     s->file = file;
     s->at = 0;
@@ -531,7 +531,7 @@ int spool_begin(struct spool *s, size_t key_len, size_t meta_len,
                 size_t payload_len, uint8_t class_id, uint8_t **payload,
                 struct err *err)
 {
-    size_t need;
+    size_t need, count = spool_record_count(s) + s->pending_count;
     int code;
 
     CHECK(s->begun_len == 0 && class_id < SPOOL_CLASSES);
@@ -540,12 +540,14 @@ int spool_begin(struct spool *s, size_t key_len, size_t meta_len,
         return err_set(err, ERR_LIMIT,
                        "the key, the metadata or the content is too long");
     }
-    while (spool_record_count(s) + s->pending_count >= s->rules.max_objects) {
-        if (!spool_shed_one(s, class_id)) {
-            return err_set(err, ERR_FULL,
-                           "the spool has reached its limit of %llu objects",
-                           (unsigned long long)s->rules.max_objects);
-        }
+    /* Above a limit that was lowered, an object displaces only one other. Its
+     * parts, which have no key, displace none. */
+    if (count >= s->rules.max_objects &&
+        (key_len > 0 || count == s->rules.max_objects) &&
+        !spool_shed_one(s, class_id)) {
+        return err_set(err, ERR_FULL,
+                       "the spool has reached its limit of %llu objects",
+                       (unsigned long long)s->rules.max_objects);
     }
     need = spool_record_size(key_len, meta_len, payload_len);
     while (!spool_may_take(s, class_id, need)) {

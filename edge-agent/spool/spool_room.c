@@ -271,6 +271,7 @@ static size_t cost_of_segment(struct spool *s, uint8_t class_id)
 bool spool_shed_segment(struct spool *s, uint8_t class_id)
 {
     size_t count = 1;
+    uint32_t used = spool_slots_used(s);
 
     if (find_expired(s) == NULL) {
         if (s->unsized || s->slot_count == 0 ||
@@ -283,6 +284,7 @@ bool spool_shed_segment(struct spool *s, uint8_t class_id)
     for (size_t i = 0; i < count; i++) {
         (void)spool_shed_one(s, class_id);
     }
+    s->shed_slots += used - spool_slots_used(s);
     return count > 0;
 }
 
@@ -322,7 +324,12 @@ bool spool_may_take(const struct spool *s, uint8_t class_id, size_t need)
         return true;
     }
     used = spool_slots_used(s);
-    left = used < s->slot_max ? (uint64_t)(s->slot_max - used) * s->segment : 0;
+    /* Above a bound that was lowered, keeping the reserve free would cost all
+     * that is beyond the bound. */
+    if (used + s->shed_slots > s->slot_max) {
+        return true;
+    }
+    left = (uint64_t)(s->slot_max - used) * s->segment;
     if (s->active != SPOOL_NONE) {
         left += s->segment - s->at - s->round_len;
     }

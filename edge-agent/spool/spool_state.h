@@ -88,6 +88,7 @@ struct spool {
     bool overcounted;     /* slots count the parts of an object that has left */
     uint32_t segment;     /* bytes of each */
     uint64_t sequence;    /* of the last segment begun */
+    uint32_t shed_slots;  /* freed by shedding, and not yet used again */
     uint32_t peak_slots;  /* the most in use since the last spool_trim */
     uint64_t trim_due_ms; /* 0 before its first call */
 

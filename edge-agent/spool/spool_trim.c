@@ -64,6 +64,7 @@ int spool_trim(struct spool *s, uint64_t now_ms, struct err *err)
     }
     s->trim_due_ms = now_ms + SPOOL_TRIM_MS;
     s->peak_slots = spool_slots_used(s);
+    kept = kept < s->slot_max ? kept : s->slot_max; /* it may be lower now */
     if (first || s->slot_count <= kept) {
         return 0;
     }

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "edge-agent/spool/spool.h"
+#include "edge-agent/spool/spool_trim.h"
 #include "tests/lib/temp_dir.h"
 
 #define MIB ((uint64_t)1 << 20)
@@ -273,6 +274,92 @@ static void a_lower_bound_sheds_only_for_what_is_new(void **state)
     assert_int_equal(w->shed, held / 8);
 }
 
+/* The object spans three segments. */
+static void put_large(struct world *w)
+{
+    struct spool_object o = {
+        .kind = SPOOL_OBJECT, .class_id = 5, .key = "b/k", .key_len = 3};
+    struct spool_upload u = {0};
+    uint8_t *payload;
+    uint64_t id;
+
+    assert_int_equal(spool_reserve(w->spool, &u, 40 * SIZE, 5, NULL), 0);
+    for (int i = 0; i < 40; i++) {
+        assert_int_equal(
+            spool_part_begin(w->spool, &u, SIZE, 5, &payload, NULL), 0);
+        memset(payload, 7, SIZE);
+        spool_part_end(w->spool, &u);
+    }
+    assert_int_equal(spool_finish(w->spool, &u, &o, &id, NULL), 0);
+    assert_int_equal(spool_end_segment(w->spool, NULL), 0);
+}
+
+static void above_the_bound_one_large_object_costs_one(void **state)
+{
+    struct world *w = *state;
+
+    w->rules.max_bytes = 16 * MIB;
+    w->rules.when_full = SPOOL_OLDEST;
+    spool_set_rules(w->spool, &w->rules);
+    for (int i = 0; i < 4; i++) {
+        put_large(w);
+    }
+    w->rules.max_bytes = 4 * MIB;
+    spool_set_rules(w->spool, &w->rules);
+    put_large(w);
+    put_large(w);
+    assert_int_equal(w->shed, 2);
+}
+
+static void above_the_bound_nothing_is_shed_for_a_reserve(void **state)
+{
+    struct world *w = *state;
+    size_t held = fill(w, 5);
+
+    w->rules.max_bytes = 4 * MIB;
+    w->rules.when_full = SPOOL_OLDEST;
+    w->rules.reserved[9] = 10;
+    spool_set_rules(w->spool, &w->rules);
+    assert_int_equal(put(w, 5, NULL), 0);
+    assert_int_equal(put(w, 9, NULL), 0);
+    assert_int_equal(w->shed, held / 8);
+}
+
+static void above_the_limit_of_objects_each_costs_one(void **state)
+{
+    struct world *w = *state;
+
+    for (int i = 0; i < 20; i++) {
+        assert_int_equal(put(w, 5, NULL), 0);
+    }
+    w->rules.max_objects = 5;
+    spool_set_rules(w->spool, &w->rules);
+    assert_int_equal(put(w, 5, NULL), ERR_FULL);
+    w->rules.when_full = SPOOL_OLDEST;
+    spool_set_rules(w->spool, &w->rules);
+    assert_int_equal(put(w, 5, NULL), 0);
+    put_large(w);
+    assert_int_equal(w->shed, 2);
+}
+
+static void trimming_leaves_no_files_beyond_the_bound(void **state)
+{
+    struct world *w = *state;
+    struct spool_status st;
+    uint64_t id;
+
+    assert_int_equal(spool_trim(w->spool, 0, NULL), 0);
+    (void)fill(w, 5);
+    w->rules.max_bytes = 4 * MIB;
+    spool_set_rules(w->spool, &w->rules);
+    while ((id = spool_next(w->spool, 0)) != 0) {
+        spool_drop(w->spool, id, SPOOL_DELIVERED);
+    }
+    assert_int_equal(spool_trim(w->spool, SPOOL_TRIM_MS, NULL), 0);
+    spool_status(w->spool, &st);
+    assert_int_equal(st.segments, 4);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -284,6 +371,10 @@ int main(void)
         TEST(the_lowest_priority_gives_way_to_none_below_it),
         TEST(a_lower_bound_counts_at_once),
         TEST(a_lower_bound_sheds_only_for_what_is_new),
+        TEST(above_the_bound_one_large_object_costs_one),
+        TEST(above_the_bound_nothing_is_shed_for_a_reserve),
+        TEST(above_the_limit_of_objects_each_costs_one),
+        TEST(trimming_leaves_no_files_beyond_the_bound),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
