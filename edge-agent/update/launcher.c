@@ -341,6 +341,7 @@ int launcher_run(const struct update_options *o, char *const *argv,
     sigaddset(&l.signals, SIGTERM);
     sigaddset(&l.signals, SIGINT);
     sigaddset(&l.signals, SIGCHLD);
+    sigaddset(&l.signals, SIGUSR1); /* it means something only to the agent */
     sigprocmask(SIG_BLOCK, &l.signals, &l.old_mask);
     for (;;) {
         const struct release *r = choose(&l);

@@ -398,6 +398,13 @@ def test_a_kept_update_stays_if_no_agent_can_start(make_device, owner, tmp_path)
     assert (device.text().count("starting an update"), device.status()["update"]) == (6, "none")
 
 
+def test_the_launcher_outlives_the_signal_of_an_enrolment(make_device, owner):
+    device = make_device("--update-key", owner.public)
+    device.process.send_signal(signal.SIGUSR1)
+    device.process.terminate()
+    assert device.process.wait(60) == 0
+
+
 def test_an_agent_with_nothing_to_send_passes_its_trial(gateway, make_device, owner,
                                                         tmp_path, monkeypatch):
     """The test plays the launcher, so that no deadline can end the trial."""
