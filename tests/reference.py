@@ -30,7 +30,7 @@ from rig.beside_minio import listed
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 MADE = "<!-- Made by tests/reference.py. -->"
 VALUES = """\
-Each option is a flag, or a line `key = value` in the file of `--config FILE`; flags win. Brackets
+Each option is a flag, or a line `key = value` in the file of `--config FILE`; flags win, but a repeatable one adds to the file's values. Brackets
 give the default, then the range. In a file, only `#` begins a comment, and only double quotes enclose a value.
 So a command that itself begins and ends with a double quote needs a further pair around it.
 [Sizes and times](CLI.md#sizes-and-times) can have units."""
