@@ -646,6 +646,32 @@ bool s3_replication_wants(const struct s3_replication *r,
     return rule != NULL && (rule->existing || modified_ms >= r->since_ms);
 }
 
+/* Of two rules with the same priority, best_rule takes the first. */
+static bool outranks(const struct s3_replication_rule *a,
+                     const struct s3_replication_rule *b)
+{
+    return a->priority != b->priority ? a->priority > b->priority : a < b;
+}
+
+/* Returns true if @rule deletes the replica of a version of @key, and no rule
+ * that keeps replicas can apply in its place, whatever tags the version had. */
+static bool decides_removal(const struct s3_replication *r,
+                            const struct s3_replication_rule *rule,
+                            const char *key)
+{
+    bool decides = rule->removals;
+
+    for (size_t i = 0; i < r->count && decides; i++) {
+        const struct s3_replication_rule *other = &r->rules[i];
+        if (other->enabled && !other->removals &&
+            text_starts(key, other->prefix)) {
+            decides = outranks(rule, other) &&
+                      s3_tags_include(&other->tags, &rule->tags);
+        }
+    }
+    return decides;
+}
+
 enum s3_cover s3_replication_covered(const struct s3_replication *r,
                                      const char *key, bool removal)
 {
@@ -653,7 +679,8 @@ enum s3_cover s3_replication_covered(const struct s3_replication *r,
 
     for (size_t i = 0; i < r->count && cover != S3_COVER_ENABLED; i++) {
         const struct s3_replication_rule *rule = &r->rules[i];
-        if (text_starts(key, rule->prefix) && (rule->removals || !removal)) {
+        if (text_starts(key, rule->prefix) &&
+            (!removal || decides_removal(r, rule, key))) {
             cover = rule->enabled ? S3_COVER_ENABLED : S3_COVER_PAUSED;
         }
     }

@@ -172,7 +172,8 @@ bool s3_replication_wants(const struct s3_replication *r,
                           const struct s3_replication_rule *rule,
                           uint64_t modified_ms);
 /* Says whether the rules may have covered a deleted version of @key, whose tags
- * are gone. With @removal, only rules that replicate deletions count. */
+ * are gone. With @removal, only rules that replicate deletions count, and only
+ * if no enabled rule that keeps replicas can apply in their place. */
 enum s3_cover s3_replication_covered(const struct s3_replication *r,
                                      const char *key, bool removal);
 /* Returns true if the deletion of a version of @key must be replicated now.

@@ -113,6 +113,50 @@ static void erasures_are_sent_under_any_rule_and_removals_if_asked(void **state)
     s3_replication_free(&r);
 }
 
+#define RANKED(priority, filter, more)                       \
+    RULE("<Priority>" #priority "</Priority><Filter>" filter \
+         "</Filter>" more DR)
+#define REMOVES "<DeleteReplication>" ON "</DeleteReplication>"
+#define FOLDER "<Prefix>a/</Prefix>"
+#define TAGGED "<Tag><Key>k</Key><Value>v</Value></Tag>"
+#define OFF(inside) "<Rule><Status>Disabled</Status>" inside DR "</Rule>"
+
+static void a_rule_that_may_apply_keeps_its_replicas(void **state)
+{
+    static const struct {
+        const char *rules;
+        enum s3_cover cover; /* of the removal of a/b */
+    } cases[] = {
+        {RANKED(1, "", REMOVES) RANKED(2, FOLDER, ""), S3_COVER_NONE},
+        {RANKED(2, "", REMOVES) RANKED(1, FOLDER, ""), S3_COVER_ENABLED},
+        {RANKED(1, "", "") RANKED(2, FOLDER, REMOVES), S3_COVER_ENABLED},
+        {RANKED(1, "", "") RANKED(1, FOLDER, REMOVES), S3_COVER_NONE},
+        {RANKED(1, FOLDER, REMOVES) RANKED(1, "", ""), S3_COVER_ENABLED},
+        {RANKED(1, "", REMOVES) RANKED(2, "<Prefix>c</Prefix>", ""),
+         S3_COVER_ENABLED},
+        {RANKED(1, TAGGED, REMOVES), S3_COVER_ENABLED},
+        {RANKED(1, "", "") RANKED(2, TAGGED, REMOVES), S3_COVER_NONE},
+        {RANKED(1, "", REMOVES) RANKED(2, TAGGED, ""), S3_COVER_NONE},
+        {RANKED(2, "", REMOVES) RANKED(1, TAGGED, ""), S3_COVER_ENABLED},
+        {OFF("<Priority>2</Priority>") RANKED(1, "", REMOVES),
+         S3_COVER_ENABLED},
+        {OFF("<Priority>2</Priority>" REMOVES) RANKED(1, "", ""),
+         S3_COVER_PAUSED},
+        {OFF(REMOVES) RANKED(1, "", ""), S3_COVER_NONE},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct s3_replication r;
+        must_read(cases[i].rules, &r);
+        if (s3_replication_covered(&r, "a/b", true) != cases[i].cover) {
+            fail_msg("%s", cases[i].rules);
+        }
+        assert_true(s3_replication_removes(&r, "a/b", true));
+        s3_replication_free(&r);
+    }
+}
+
 static void what_is_not_there_is_refused(void **state)
 {
     static const struct {
@@ -204,6 +248,7 @@ int main(void)
         cmocka_unit_test(the_older_schema_sends_markers),
         cmocka_unit_test(
             erasures_are_sent_under_any_rule_and_removals_if_asked),
+        cmocka_unit_test(a_rule_that_may_apply_keeps_its_replicas),
         cmocka_unit_test(what_is_not_there_is_refused),
         cmocka_unit_test(a_link_sends_within_its_hours),
         cmocka_unit_test(the_way_back_has_the_same_rules),
