@@ -345,8 +345,47 @@ void s3_replication_free(struct s3_replication *r)
     *r = (struct s3_replication){.count = 0};
 }
 
-enum s3_error s3_replication_judge(const void *p, size_t len, struct buf *out,
-                                   struct err *err)
+/* Refuses the valid rule @n, which was read as @r, if it excludes objects in a
+ * way that a link does not obey. */
+static enum s3_error judge_exclusions(const struct s3_node *n,
+                                      const struct s3_replication_rule *r,
+                                      struct err *err)
+{
+    const struct s3_node *prefix = s3_node_child(n, "Prefix");
+    const struct s3_node *criteria =
+        s3_node_child(n, "SourceSelectionCriteria");
+    bool sends_kms;
+    enum s3_error e;
+
+    if (prefix != NULL && !text_starts(r->prefix, prefix->text)) {
+        return s3_refuse(err, S3_MalformedXML,
+                         "a Rule with a Filter must have its Prefix inside "
+                         "that Filter");
+    }
+    e = take_status(criteria, "SseKmsEncryptedObjects", true, &sends_kms, err);
+    return e == S3_OK && !sends_kms
+               ? not_there(err, "Disabling SseKmsEncryptedObjects")
+               : e;
+}
+
+/* A disabled rule sends nothing, and any stored rule can still be disabled. */
+static enum s3_error judge_new_rules(const struct s3_node *root,
+                                     const struct s3_replication *r,
+                                     struct err *err)
+{
+    const struct s3_node *n = s3_node_child(root, "Rule");
+    enum s3_error e = S3_OK;
+
+    for (size_t i = 0; i < r->count && e == S3_OK; i++, n = s3_node_again(n)) {
+        if (r->rules[i].enabled) {
+            e = judge_exclusions(n, &r->rules[i], err);
+        }
+    }
+    return e;
+}
+
+static enum s3_error judge(const void *p, size_t len, bool is_new,
+                           struct buf *out, struct err *err)
 {
     struct s3_replication r = {.count = 0};
     struct s3_node *root;
@@ -356,6 +395,9 @@ enum s3_error s3_replication_judge(const void *p, size_t len, struct buf *out,
         return s3_config_unreadable(err);
     }
     e = take_rules(root, &r, err);
+    if (e == S3_OK && is_new) {
+        e = judge_new_rules(root, &r, err);
+    }
     if (e == S3_OK) {
         command_link_begin(out, r.remote);
         s3_tree_write(root, out);
@@ -363,6 +405,18 @@ enum s3_error s3_replication_judge(const void *p, size_t len, struct buf *out,
     s3_replication_free(&r);
     s3_tree_free(root);
     return e;
+}
+
+enum s3_error s3_replication_judge(const void *p, size_t len, struct buf *out,
+                                   struct err *err)
+{
+    return judge(p, len, false, out, err);
+}
+
+enum s3_error s3_replication_judge_new(const void *p, size_t len,
+                                       struct buf *out, struct err *err)
+{
+    return judge(p, len, true, out, err);
 }
 
 bool s3_replication_read(const void *value, size_t len,

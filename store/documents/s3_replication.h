@@ -104,6 +104,11 @@ struct s3_replication {
  * describes the arguments. */
 s3_config_judge s3_replication_judge;
 
+/* The same for rules that a client puts. It also refuses an enabled rule under
+ * which the link would send what the rule excludes. Earlier releases have
+ * stored such rules, and those must stay readable. */
+s3_config_judge s3_replication_judge_new;
+
 /* Decodes a stored replication configuration into @out. Returns false if it is
  * invalid. Free @out with s3_replication_free. */
 bool s3_replication_read(const void *value, size_t len,

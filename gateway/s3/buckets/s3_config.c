@@ -71,7 +71,7 @@ static const struct config {
      s3_notification_judge, S3_OK, "NotificationConfiguration", ""},
     {META_CONFIG_REPLICATION, S3_OP_GetBucketReplication,
      S3_OP_PutBucketReplication, S3_OP_DeleteBucketReplication,
-     s3_replication_judge, S3_ReplicationConfigurationNotFoundError, NULL,
+     s3_replication_judge_new, S3_ReplicationConfigurationNotFoundError, NULL,
      NULL},
     {META_CONFIG_ACCELERATE, S3_OP_GetBucketAccelerateConfiguration,
      S3_OP_PutBucketAccelerateConfiguration, S3_OP_NONE, s3_accelerate_judge,

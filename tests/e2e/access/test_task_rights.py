@@ -11,6 +11,7 @@ import pytest
 
 from rig.remotes.linked import Linked, keys_of, versioned
 from rig.access.people import Caller, arn, document, made, policy_file, statement
+from rig.access.users import code
 from rig.events.receiver import Receiver
 from rig.access.signin import PATIENT, by_token
 from rig.s3.tasks import inventory, link, log, notify
@@ -186,6 +187,22 @@ def test_a_link_sends_only_what_its_author_may_read(pair):
     eventually(lambda: [pair.state("partly")[n] for n in ("owed", "failed")] == [1, 1])
     assert "/bob is not allowed s3:GetObjectVersion" in pair.state("partly")["trouble"]
     assert keys_of(pair.far, "partly") == ["public/plain"]
+
+
+def test_a_rule_is_refused_if_the_link_would_send_what_it_excludes(pair):
+    def answer(status="Enabled", **more):
+        return code(pair.root.s3.put_bucket_replication, Bucket="narrow", ReplicationConfiguration={
+            "Role": "", "Rules": [{"Status": status, **more,
+                                   "Destination": {"Bucket": "arn:aws:s3:dr::narrow"}}]})
+
+    def kms(status):
+        return {"SourceSelectionCriteria": {"SseKmsEncryptedObjects": {"Status": status}}}
+    buckets(pair, "narrow")
+    assert answer(Prefix="public/", Filter={}) == "MalformedXML"
+    assert answer(**kms("Disabled")) == "NotImplemented"
+    assert answer("Disabled", Prefix="public/", Filter={}, **kms("Disabled")) == "OK"
+    assert answer(Prefix="", Filter={"Prefix": "public/"}, **kms("Enabled")) == "OK"
+    assert answer(Prefix="public/", Filter={"Prefix": "public/"}) == "OK"
 
 
 def test_a_link_pauses_and_keeps_what_it_owes(pair):
