@@ -355,6 +355,8 @@ void s3_website_location(const struct s3_website_rule *rule, const char *host,
                          const char *key, const char *query, struct buf *out)
 {
     const char *with = rule->with != NULL ? rule->with : "";
+    /* After an empty host, a browser would take the key for the host. */
+    bool has_host = rule->host != NULL && rule->host[0] != '\0';
     struct buf path = {0};
 
     if (rule->with != NULL && rule->prefix != NULL) {
@@ -367,9 +369,9 @@ void s3_website_location(const struct s3_website_rule *rule, const char *host,
     if (rule->protocol != NULL) {
         buf_printf(out, "%s:", rule->protocol);
     }
-    if (rule->protocol != NULL || rule->host != NULL) {
+    if (rule->protocol != NULL || has_host) {
         buf_str(out, "//");
-        s3_website_url(rule->host != NULL ? rule->host : host, out);
+        s3_website_url(has_host ? rule->host : host, out);
     }
     put_path(out, &path);
     if (strpbrk(with, "?#") == NULL) {

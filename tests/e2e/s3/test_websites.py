@@ -209,6 +209,10 @@ def test_requests_are_redirected(s3, site):
     host = "all-moved.web.test"
     assert goes("/") == (301, "https://new.test/")
     assert goes("/a/b?c") == (301, "https://new.test/a/b?c")
+    make_site(s3, "no-host", {**WITH_ERROR, "RoutingRules": [
+        {"Redirect": {"HostName": "", "ReplaceKeyPrefixWith": ""}}]})
+    host = "no-host.web.test"
+    assert goes("/evil.test/a") == (301, "/evil.test/a")
 
 
 def test_a_whole_host_is_a_buckets_name(s3, site):
