@@ -253,6 +253,9 @@ struct command_more {
     bool keeps_ages;
     /* FETCH_ASK: the audit entry does not show the prefix. */
     bool hides_prefix;
+    /* BUCKET_CONFIG fails with ERR_PRECONDITION unless the stored value has
+     * this SHA-256 (meta/tables/buckets/command_record.h). */
+    const uint8_t *replaces;
     struct command_bytes actor; /* see command_add_actor */
 };
 /* Adds the optional fields @more to the last command in @out. That command

@@ -6,11 +6,10 @@
 #include "meta/apply/apply_step.h"
 #include "meta/tables/buckets/command_record.h"
 
-static int judge_unchanged(struct step *s,
-                           const struct command_bucket_record *c,
-                           uint64_t bucket)
+int record_judge_unchanged(struct step *s, uint64_t bucket, int kind,
+                           const uint8_t *read)
 {
-    struct query q = lookup_config(s->db, s->err, bucket, c->kind);
+    struct query q = lookup_config(s->db, s->err, bucket, kind);
     struct command_bytes value = {(const uint8_t *)"", 0};
     uint8_t digest[DIGEST_MAX];
 
@@ -18,7 +17,7 @@ static int judge_unchanged(struct step *s,
         value = column_bytes(q.row, 0);
     }
     digest_of(DIGEST_SHA256, value.p, value.len, digest);
-    if (memcmp(digest, c->read, META_RECORD_DIGEST) != 0) {
+    if (memcmp(digest, read, META_RECORD_DIGEST) != 0) {
         s->status = ERR_PRECONDITION;
     }
     return query_close(&q);
@@ -31,7 +30,7 @@ int apply_bucket_record(struct step *s, const struct command_bucket_record *c)
 
     s->audit.skip = c->note.len == 0;
     if (rc == 0 && s->status == 0) {
-        rc = judge_unchanged(s, c, bucket);
+        rc = record_judge_unchanged(s, bucket, c->kind, c->read);
     }
     if (rc != 0 || s->status != 0) {
         return rc;

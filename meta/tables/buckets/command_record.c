@@ -18,6 +18,15 @@ void command_bucket_record(struct buf *out, const char *bucket,
             .note = bytes_of(note), .time_ms = time_ms);
 }
 
+void command_config_replaces(struct buf *out, struct command_bytes read)
+{
+    uint8_t digest[DIGEST_MAX];
+
+    digest_of(DIGEST_SHA256, read.len > 0 ? (const void *)read.p : "", read.len,
+              digest);
+    command_add_more(out, 0, &(struct command_more){.replaces = digest});
+}
+
 uint32_t command_record_format(const void *kind)
 {
     switch (*(const enum meta_record_kind *)kind) {

@@ -28,6 +28,8 @@ enum meta_moved { META_MOVED = 1, META_MOVED_WITH_RULES };
 
 #define META_RECORD_DIGEST 32 /* SHA-256 */
 
+#define META_FORMAT_REPLACES 14 /* for command_more.replaces */
+
 /* Replaces a record by @value, or removes it if that is empty. @read is the
  * digest of the value that the proposer has read, which is empty if there was
  * none. If @note is not "", the audit log gets an entry with it. ERR_NO_BUCKET;
@@ -57,5 +59,9 @@ void command_bucket_record(struct buf *out, const char *bucket,
                            enum meta_record_kind kind, const struct buf *read,
                            const struct buf *value, const char *note,
                            uint64_t time_ms);
+
+/* Makes the BUCKET_CONFIG in @out depend on @read in the same way. It needs
+ * META_FORMAT_REPLACES. */
+void command_config_replaces(struct buf *out, struct command_bytes read);
 
 #endif

@@ -665,6 +665,10 @@ static void the_samples_are_those_of_the_golden_file(void **state)
             .user_arn = bytes_of("arn"), .time_ms = TIME);
     command_add_more(out, 0, &(struct command_more){.hides_prefix = true});
     sample();
+    COMMAND(out, BUCKET_CONFIG, .bucket = bytes_of("bucket"),
+            .kind = META_CONFIG_STORE_POLICY, .value = bytes_of("value"));
+    command_config_replaces(out, bytes_of("read"));
+    sample();
     assert_samples(GOLDEN);
 }
 

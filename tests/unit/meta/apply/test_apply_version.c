@@ -377,6 +377,30 @@ static void a_copy_of_an_old_version_shares_its_bytes(void **state)
     base_close(&b);
 }
 
+static int versioning_from(struct base *b, uint8_t state,
+                           struct command_bytes read)
+{
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&state, 1));
+    command_config_replaces(&b->command, read);
+    return go(b);
+}
+
+static void a_setting_changes_only_if_it_is_still_as_it_was_read(void **state)
+{
+    const uint8_t on = META_VERSIONING_ENABLED, off = META_VERSIONING_SUSPENDED;
+    struct base b;
+
+    (void)state;
+    init(&b);
+    assert_int_equal(versioning_from(&b, on, bytes_of("")), 0);
+    assert_int_equal(versioning_from(&b, off, bytes_of("")), ERR_PRECONDITION);
+    assert_int_equal(versioning_from(&b, off, bytes_at(&off, 1)),
+                     ERR_PRECONDITION);
+    assert_int_equal(versioning_from(&b, off, bytes_at(&on, 1)), 0);
+    base_close(&b);
+}
+
 static void versioning_is_not_unset(void **state)
 {
     struct base b;
@@ -763,6 +787,7 @@ int main(void)
         cmocka_unit_test(many_are_deleted_by_version_or_by_a_marker_each),
         cmocka_unit_test(a_copy_of_an_old_version_shares_its_bytes),
         cmocka_unit_test(versioning_is_not_unset),
+        cmocka_unit_test(a_setting_changes_only_if_it_is_still_as_it_was_read),
         cmocka_unit_test(tags_are_of_a_version_and_change_without_a_new_one),
         cmocka_unit_test(
             attrs_change_of_a_version_that_is_still_as_it_was_read),
