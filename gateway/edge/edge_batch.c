@@ -41,7 +41,6 @@
 #include "store/documents/s3_names.h"
 #include "store/identity/access.h"
 #include "store/identity/access_judge.h"
-#include "store/jobs/policy_walk.h"
 #include "store/objects/store_put.h"
 #include "store/store.h"
 
@@ -337,10 +336,7 @@ static int check_sealing(const struct batch *b, const struct batch_object *o,
         rc = find_repeat(b, o, bucket, &passes, err);
     }
     if (rc == 0 && !passes) {
-        char *wants = policy_wants_sealing(b->r->store, bucket, o->key);
-
-        rc = err_set(err, ERR_POLICY, "%s", wants);
-        free(wants);
+        rc = err_set(err, ERR_POLICY, "%s", err_text(ERR_POLICY));
     }
     access_bucket_free(access);
     buf_free(&attr);
