@@ -123,7 +123,8 @@ static void print_explained(const struct json_node *json)
         }
     }
     summary_end();
-    if (answer_list(json, "listed")->count == 0) {
+    if (answer_list(json, "listed")->count == 0 &&
+        !json_is_true(json, "versions_hidden")) {
         printf("there is no object with this key\n");
     }
 }

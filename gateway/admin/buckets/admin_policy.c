@@ -271,6 +271,43 @@ static void put_needs(struct json_writer *w, const struct store_policy *policy,
     json_write_end(w);
 }
 
+/* Whoever may only read policies must be able to list the bucket. Even counts
+ * would reveal its keys, since the caller chooses the prefixes of the rules. */
+static bool may_see_versions(struct request *r, const struct meta_bucket *b)
+{
+    enum audit_rule rule = r->rule; /* that of the operation itself */
+    bool may = s3_may_administer(r, "godwit:AdminPolicyPut") ||
+               s3_may(r, "s3:ListBucketVersions", b->name, NULL) ||
+               (b->config[META_CONFIG_VERSIONING].len == 0 &&
+                s3_may(r, "s3:ListBucket", b->name, NULL));
+
+    r->rule = rule;
+    return may;
+}
+
+static bool may_see_key(struct request *r, const struct meta_bucket *b,
+                        const char *key)
+{
+    enum audit_rule rule = r->rule; /* that of the operation itself */
+    bool may = may_see_versions(r, b) || s3_may_list_key(r, b->name, key) ||
+               s3_may(r, "s3:GetObject", b->name, key);
+
+    r->rule = rule;
+    return may;
+}
+
+static void put_hidden(const struct report *p)
+{
+    struct request *r = p->request;
+
+    json_write_raw(r->json, "listed", "[]");
+    json_write_bool(r->json, "versions_hidden", true);
+    json_write_u64(r->json, "now_ms", p->now_ms);
+    notices_add(r,
+                "the object's versions are not shown, because that needs the "
+                "right to list or read it");
+}
+
 static int explain(struct request *r, const struct meta_bucket *bucket,
                    const char *key, struct err *err)
 {
@@ -282,14 +319,18 @@ static int explain(struct request *r, const struct meta_bucket *bucket,
         .now_ms = meta_clock_ms(r->store->meta),
         .bucket = bucket->name,
         .is_versioned = bucket->config[META_CONFIG_VERSIONING].len > 0};
-    int rc;
+    int rc = 0;
 
     if (rules->value != NULL) {
         s3_lifecycle_read(rules->value, rules->len, &p.lifecycle, NULL);
     }
     json_write_text(r->json, "key", key);
     put_needs(r->json, policy, key);
-    rc = report_json(&p, policy, err);
+    if (may_see_key(r, bucket, key)) {
+        rc = report_json(&p, policy, err);
+    } else {
+        put_hidden(&p);
+    }
     s3_lifecycle_free(&p.lifecycle);
     store_policy_free(policy);
     return rc;
@@ -483,20 +524,6 @@ static void put_refused(struct request *r, const struct meta_bucket *bucket,
 }
 
 /* ---- POST ---- */
-
-/* Whoever may only read policies must be able to list the bucket. Even counts
- * would reveal its keys, since the caller chooses the prefixes of the rules. */
-static bool may_see_versions(struct request *r, const struct meta_bucket *b)
-{
-    enum audit_rule rule = r->rule; /* that of the operation itself */
-    bool may = s3_may_administer(r, "godwit:AdminPolicyPut") ||
-               s3_may(r, "s3:ListBucketVersions", b->name, NULL) ||
-               (b->config[META_CONFIG_VERSIONING].len == 0 &&
-                s3_may(r, "s3:ListBucket", b->name, NULL));
-
-    r->rule = rule;
-    return may;
-}
 
 static void put_no_versions(const struct report *p)
 {
