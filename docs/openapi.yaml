@@ -13,6 +13,9 @@ info:
     with Code and Message; nothing has changed then. Members may come to be more: who
     reads an answer leaves out what he does not know.
 
+    An unknown query parameter is ignored. But a change is refused if it has `dry-run` in another spelling, or on a
+    route without a dry run. The value `false` or `0` turns off `update`, `force`, `live` and the switches of /-/master-keys.
+
     Any JSON answer may have `notices`, a list of warnings in words, which a front end should show.
 servers:
   - url: http://127.0.0.1:9000
@@ -1635,6 +1638,7 @@ paths:
                     required: [bucket, key, rules, listed, now_ms]
                     properties:
                       listed: {type: array, items: {$ref: "#/components/schemas/Judged"}}
+                      versions_hidden: {type: boolean, description: "The caller may neither list nor read the object, so listed is empty"}
     post:
       operationId: AdminPolicyPut
       tags: [buckets]
@@ -1724,7 +1728,7 @@ paths:
                       kept: {$ref: "#/components/schemas/KeptLeft"}
                       later_versions: {type: integer, description: "Versions of the subject that arrived after the request"}
                       unsorted_versions: {type: integer, description: "Objects of gathered readings that are not sorted by the field"}
-                      unsorted_key: {type: string, description: "The first of them"}
+                      unsorted_key: {type: string, description: "The first of them. All such examples need s3:ListBucketVersions"}
                       joint_versions: {type: integer, description: "Versions whose field has the value among others, between commas"}
                       joint_key: {type: string, description: "The first of them"}
                       encoded_versions: {type: integer, description: "Versions whose field has the value in another encoding: RFC 2047, percent signs or Latin-1"}
@@ -1736,7 +1740,7 @@ paths:
       operationId: AdminErase
       tags: [erasures]
       summary: Erase by key, prefix, metadata or device
-      description: A bucket and one of key (with version), prefix, field with value, subject, and device; or start alone.
+      description: A bucket and one of key (with version), prefix, field with value, subject, and device; or start alone. It is refused if one of them has two values or another spelling, such as versionId.
       parameters:
         - {name: start, in: query, description: "The id of a finished erasure whose start_ms is not 0: remove its traces now", schema: {type: integer, minimum: 1}}
         - {name: bucket, in: query, schema: {type: string}}
@@ -1745,7 +1749,7 @@ paths:
         - {name: hide-older, in: query, allowEmptyValue: true, description: "With version: let no older version become current", schema: {type: string}}
         - {name: prefix, in: query, schema: {type: string}}
         - {name: field, in: query, description: "a name of metadata", schema: {type: string}}
-        - {name: value, in: query, schema: {type: string}}
+        - {name: value, in: query, description: "With field, and only with it. An empty value selects the objects whose field is empty", schema: {type: string}}
         - {name: subject, in: query, description: "a value of the metadata that the bucket's policy names", schema: {type: string}}
         - {name: device, in: query, schema: {type: string}}
         - {name: reason, in: query, schema: {type: string}}
@@ -2302,7 +2306,7 @@ components:
               kind: {enum: [tenant, colleague], description: "Of an account. The default is colleague; with unique, the kind is unknown and acts as colleague. With update, it changes the kind and keeps the policy."}
               attach: {type: string, description: "With account or update: managed or ready-made policies, separated by commas"}
               detach: {type: string, description: "With update: names or ARNs of attached policies, separated by commas. An update with attach or detach keeps the user's own policy unless it has the member policy."}
-              access_key: {type: string, description: "A fresh one when none is said"}
+              access_key: {type: string, description: "A fresh one when none is said. An update changes no key, and is refused if it has nothing but a key"}
               secret_key: {type: string}
   responses:
     Text: {description: "A line or more", content: {text/plain: {}}}

@@ -9,6 +9,7 @@
 #include "cluster/topics.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/admin_query.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "store/identity/access.h"
@@ -69,7 +70,7 @@ void admin_dispatch(struct request *r)
     struct noticed_answer a = {.json = json_write_start(&answer)};
     struct json_tree *tree = NULL;
     struct err err = {{0}};
-    int rc = may_run(r) ? 0 : ADMIN_REPLIED;
+    int rc = may_run(r) ? admin_query_check_dry_run(r, &err) : ADMIN_REPLIED;
 
     r->json = &a.json;
     if (rc == 0 && s3_op_has(r->op, ROUTE_JSON)) {

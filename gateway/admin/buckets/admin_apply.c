@@ -356,9 +356,15 @@ static void warn_of_namesake(struct item *it)
 static int apply_user(struct request *r, const char *name, struct err *err)
 {
     struct item it = {.r = r, .writes = request_param(r, "check") == NULL};
+    const struct json_node *policy = json_at(r->body, "policy");
     size_t i = 0;
     int rc = identities_row(&iam_users, "", name, it.row, err);
 
+    if (policy != NULL && policy->kind != JSON_STRING &&
+        policy->kind != JSON_NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "policy: must be a string with the text of the policy");
+    }
     rc = rc == 0 ? meta_user_spelling(r->store->meta, false, it.row, err) : rc;
     if (rc == 0 && strcmp(it.row + 1, name) != 0) {
         return err_set(err, ERR_EXISTS, "differs only in case from the user %s",

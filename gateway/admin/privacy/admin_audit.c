@@ -14,6 +14,7 @@
  *     POST ?level=L&keys=plain|hashed&keep_ms=T    what is not said stays
  *     POST ?checkpoint       sign the last entry; its number, as JSON
  */
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -295,11 +296,6 @@ static int read_settings(struct request *r, struct audit_settings *set,
     const char *keys = request_param(r, "keys");
     enum audit_level l = set->level;
 
-    if (level == NULL && keys == NULL && request_param(r, "keep_ms") == NULL) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "one of level, keys, keep_ms and checkpoint is required");
-    }
     if (level != NULL && !audit_level_parse(level, &l)) {
         return err_set(err, ERR_BAD_INPUT,
                        "level: expected none, denied, writes or all, not %.32s",
@@ -320,22 +316,39 @@ static int read_settings(struct request *r, struct audit_settings *set,
                : ADMIN_REPLIED;
 }
 
+/* The command has all settings, so a change must not come between the reading
+ * and the proposal of another. The mutex orders only this server's requests. */
 static int change(struct request *r, struct err *err)
 {
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
     struct meta_audit_state s;
-    int rc = meta_audit_state(r->store->meta, &s, err);
+    int rc;
 
+    pthread_mutex_lock(&mutex);
+    rc = meta_audit_state(r->store->meta, &s, err);
     rc = rc == 0 ? read_settings(r, &s.set, err) : rc;
-    return rc == 0 ? audit_set(r, &s.set, err) : rc;
+    rc = rc == 0 ? audit_set(r, &s.set, err) : rc;
+    pthread_mutex_unlock(&mutex);
+    return rc;
 }
 
 int admin_audit_set(struct request *r, struct err *err)
 {
+    bool signs = request_param(r, "checkpoint") != NULL;
+    bool changes = request_param(r, "level") != NULL ||
+                   request_param(r, "keys") != NULL ||
+                   request_param(r, "keep_ms") != NULL;
     uint64_t number = 0;
     int rc;
 
-    if (request_param(r, "checkpoint") == NULL) {
-        return change(r, err);
+    if (!signs && !changes) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "one of level, keys, keep_ms and checkpoint is required");
+    }
+    rc = changes ? change(r, err) : 0;
+    if (rc != 0 || !signs) {
+        return rc;
     }
     rc = audit_sign(r->store, &number, err);
     json_write_u64(r->json, "checkpoint", number);

@@ -9,12 +9,14 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "crypto/jws.h"
 #include "crypto/prim.h"
 #include "crypto/sign.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/admin_query.h"
 #include "gateway/admin/privacy/erase_dry_run.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
@@ -257,7 +259,8 @@ static int put_left(struct request *r, const struct meta_erase *e, bool scan,
     json_write_object(w, "left");
     rc = subject_put_devices(r->store, e, named, w, err);
     if (rc == 0 && scan) {
-        rc = subject_put_versions(r->store, e, named, w, err);
+        rc = subject_put_versions(r->store, e,
+                                  named && erase_may_see_names(r, e), w, err);
     }
     json_write_end(w);
     return rc;
@@ -392,6 +395,41 @@ static char *param(const struct request *r, const char *name)
     return (char *)request_param_text(r, name);
 }
 
+/* An erasure cannot be undone, so no part of its selection may be left out. An
+ * empty value selects the objects whose field is empty, but only if it is given
+ * together with that field. */
+static int check_selection(const struct request *r, const struct meta_erase *e,
+                           struct err *err)
+{
+    const char *value = request_param(r, "value");
+    const char *subject = request_param(r, "subject");
+
+    if (strlen(e->key) > META_KEY_MAX ||
+        strlen(e->field) > META_ERASE_FIELD_MAX ||
+        strlen(e->value) > META_ERASE_VALUE_MAX ||
+        strlen(e->reason) > META_ERASE_REASON_MAX) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "key, field, value or reason is too long: their limits "
+                       "are %d, %d, %d and %d bytes",
+                       META_KEY_MAX, META_ERASE_FIELD_MAX, META_ERASE_VALUE_MAX,
+                       META_ERASE_REASON_MAX);
+    }
+    if (e->field[0] != '\0' && value == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "value: is missing");
+    }
+    if (e->field[0] == '\0' && value != NULL && value[0] != '\0') {
+        return err_set(err, ERR_BAD_INPUT, "value: requires field");
+    }
+    if (subject != NULL && subject[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "subject: is empty");
+    }
+    return admin_query_check_selection(
+        r,
+        STRINGS("bucket", "key", "version", "prefix", "field", "value",
+                "subject", "device"),
+        err);
+}
+
 /* @e borrows from @r. It is about what is there now, whatever the time is that
  * things say they are of. */
 static int parse(struct request *r, struct meta_erase *e, struct err *err)
@@ -408,16 +446,6 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
                              .created_ms = UINT64_MAX};
     if (e->bucket[0] == '\0' || strlen(e->bucket) > META_BUCKET_MAX) {
         return err_set(err, ERR_BAD_INPUT, "bucket: is missing");
-    }
-    if (strlen(e->key) > META_KEY_MAX ||
-        strlen(e->field) > META_ERASE_FIELD_MAX ||
-        strlen(e->value) > META_ERASE_VALUE_MAX ||
-        strlen(e->reason) > META_ERASE_REASON_MAX) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "key, field, value or reason is too long: their limits "
-                       "are %d, %d, %d and %d bytes",
-                       META_KEY_MAX, META_ERASE_FIELD_MAX, META_ERASE_VALUE_MAX,
-                       META_ERASE_REASON_MAX);
     }
     if (e->key[0] != '\0') {
         e->selector = META_ERASE_KEY;
@@ -463,7 +491,7 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
             return err_set(err, ERR_BAD_INPUT, "%s", why);
         }
     }
-    return 0;
+    return check_selection(r, e, err);
 }
 
 /* End what is unfinished, then say what is there. */

@@ -11,6 +11,7 @@
 #include "cluster/cluster.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/admin_query.h"
 #include "gateway/admin/privacy/root_loss.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
@@ -323,20 +324,20 @@ static int create_key(struct request *r, const char *name, uint32_t *number,
 int admin_master_key_set(struct request *r, struct err *err)
 {
     const char *name = request_param(r, "name");
-    bool saves = request_param(r, "save-root") != NULL;
+    bool saves = admin_query_is_on(r, "save-root");
     struct command_actor by;
     uint32_t number = 0;
     int rc;
 
     request_who(r, &by);
-    if (request_param(r, "confirm-root") != NULL) {
+    if (admin_query_is_on(r, "confirm-root")) {
         rc = root_file_confirmation(r->store, true, err);
         if (rc == 0) {
             audit_change(r, "ROOT_KEY_CONFIRMED", "");
         }
         return admin_show_error(r, rc, err);
     }
-    if (saves || request_param(r, "root") != NULL) {
+    if (saves || admin_query_is_on(r, "root")) {
         rc = saves ? root_save(r->store, err) : rotate_root(r, &by, err);
         if (rc == 0 && saves) {
             audit_change(r, "ROOT_KEY_SAVED", "");
@@ -351,14 +352,17 @@ int admin_master_key_set(struct request *r, struct err *err)
                        "name: must have 1 to %d letters, digits or any of -_./",
                        META_MASTER_NAME_MAX);
     }
-    if (request_param(r, "create") != NULL) {
+    if (admin_query_is_on(r, "disable") &&
+        (admin_query_is_on(r, "create") || admin_query_is_on(r, "rotate"))) {
+        rc = err_set(err, ERR_BAD_INPUT, "disable: needs a request of its own");
+    } else if (admin_query_is_on(r, "create")) {
         rc = create_key(r, name, &number, &by, err);
-    } else if (request_param(r, "rotate") != NULL) {
+    } else if (admin_query_is_on(r, "rotate")) {
         rc = master_keys_add(r->store, name, true, &number, &by, err);
-    } else if (request_param(r, "disable") != NULL ||
-               request_param(r, "enable") != NULL) {
+    } else if (admin_query_is_on(r, "disable") ||
+               admin_query_is_on(r, "enable")) {
         rc = master_keys_disable(r->store, name,
-                                 request_param(r, "disable") != NULL, &by, err);
+                                 admin_query_is_on(r, "disable"), &by, err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
                      "expected create, rotate, disable or enable");

@@ -21,8 +21,10 @@
 #include "gateway/access/users/user_keys.h"
 #include "gateway/access/users/user_policies.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/admin_query.h"
 #include "gateway/admin/buckets/usage_report.h"
 #include "gateway/admin/users/apply_notices.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import.h"
 #include "meta/tables/users/command_user.h"
@@ -36,6 +38,7 @@
 #include "store/remotes/sites/site_group.h"
 #include "store/store.h"
 
+#define NO_KEY_CHANGED "update changes no access key; use /-/keys for that"
 #define OLD_FOR "7d" /* how long a rotated key lasts by default */
 #define LIFETIME_MAX_MS ((uint64_t)36500 * 86400 * 1000) /* stays a date */
 
@@ -497,12 +500,29 @@ static int set_policy(struct request *r, struct asked *a,
     return identities_propose(r, err);
 }
 
+/* A program may send the body that created the user again, so a key in it is
+ * only ignored. But a body with nothing else would remove the user's policy. */
+static int check_no_key(struct request *r, const struct asked *a,
+                        struct err *err)
+{
+    if (a->access_key[0] == '\0' && a->secret_key[0] == '\0') {
+        return 0;
+    }
+    if (json_tree_member(r->body, "policy") == NULL && a->kind[0] == '\0' &&
+        !changes_attached(a)) {
+        return err_set(err, ERR_BAD_INPUT, NO_KEY_CHANGED);
+    }
+    notices_add(r, NO_KEY_CHANGED);
+    return 0;
+}
+
 static int update_user(struct request *r, struct asked *a, struct err *err)
 {
     char row[META_USER_MAX + 1];
     struct buf others = {0};
-    int rc = set_policy(r, a, row, err);
+    int rc = check_no_key(r, a, err);
 
+    rc = rc == 0 ? set_policy(r, a, row, err) : rc;
     if (rc == 0 && a->kind[0] == '\0' &&
         (a->attach[0] == '\0' || a->detach[0] != '\0' ||
          a->policy[0] != '\0')) {
@@ -526,7 +546,7 @@ static int update_user(struct request *r, struct asked *a, struct err *err)
  * see import.h. */
 int admin_user_put(struct request *r, struct err *err)
 {
-    bool update = request_param(r, "update") != NULL;
+    bool update = admin_query_is_on(r, "update");
     struct asked a;
     int rc;
 
@@ -628,6 +648,11 @@ static int add_key(struct request *r, const struct asked *a, const char *user,
         return err_set(err, ERR_BAD_INPUT,
                        "policy: this field does not restrict an access key; "
                        "use key_policy instead");
+    }
+    if (a->policy[0] != '\0') {
+        notices_add(r,
+                    "policy was ignored, and the key has all the rights of its "
+                    "user; only key_policy restricts a key");
     }
     if (a->expires[0] != '\0' &&
         read_end(r, "expires", a->expires, end_ms, err) != 0) {

@@ -1,12 +1,15 @@
 """Goal: the admin API names a member of a request that is misspelt or has the wrong
-type.
+type. It does no more than a request says, and reports no success for less.
 
 Method: signed requests to one server.
 """
 import json
+from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import parse_qsl
 
 import pytest
 
+from rig.s3.s3http import S3
 from rig.s3.sigv4 import UNSIGNED
 from rig.server import Server
 
@@ -64,3 +67,110 @@ def test_a_body_is_not_gathered_beyond_the_limit_of_documents(store):
     body = bytes(5 << 20)
     for reply in post_in_chunks(store, "users", body), store.raw().request("POST", path="/-/users", body=body):
         assert reply.code == "MaxMessageLengthExceeded"
+
+
+def ask(client, method, url, body=None):
+    path, _, query = url.partition("?")
+    return client.request(method, path="/-/" + path, query=parse_qsl(query, keep_blank_values=True),
+                          body=b"" if body is None else json.dumps(body).encode())
+
+
+def answer(client, method, url, body=None):
+    reply = ask(client, method, url, body)
+    assert reply.status == 200, reply.body
+    return json.loads(reply.body)
+
+
+def allowing(*actions):
+    return json.dumps({"Statement": [{"Effect": "Allow", "Action": actions, "Resource": "*"}]})
+
+
+@pytest.fixture(scope="module")
+def root(store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="people")
+    s3.put_object(Bucket="people", Key="both", Body=b"x", Metadata={"who": "ann,bob"})
+    answer(store.raw(), "POST", "policy", {"version": 1, "bucket": "people", "subject": "who"})
+    return store.raw()
+
+
+@pytest.mark.parametrize("query, named", [
+    ("prefix=p/&value=ann", "value"), ("prefix=p/&field=&value=ann", "value"), ("field=who", "value"), ("subject=", "subject"),
+    ("key=a&versionId=null", "versionId"), ("prefix=p/&Subject=ann", "Subject"), ("key=a&key=b", "key"),
+    ("prefix=p/&dry_run", "dry_run"), ("prefix=" + "p" * 1025, "too long")], ids=lambda text: text[:30])
+def test_an_erasure_leaves_out_no_part_of_its_selection(root, query, named):
+    before = len(answer(root, "GET", "erasures")["erasures"])
+    reply = ask(root, "POST", "erasures?bucket=people&" + query)
+    assert reply.status == 400 and named.encode() in reply.body
+    assert len(answer(root, "GET", "erasures")["erasures"]) == before
+
+
+def test_an_erasure_takes_parameters_that_select_nothing(root):
+    answer(root, "POST", "erasures?bucket=people&key=a&field=&value=&ticket=7")
+
+
+def test_the_command_erases_no_subject_without_a_value(store, root):
+    assert store.cli("erase", "s3://people", "--subject", "who=", check=False).returncode == 2
+
+
+def test_a_dry_run_is_never_carried_out(root):
+    before = answer(root, "GET", "policy?bucket=people")
+    assert ask(root, "POST", "policy?dryrun", {"version": 1, "bucket": "people", "subject": "other"}).status == 400
+    assert ask(root, "DELETE", "policy?bucket=people&dry-run").status == 400
+    assert answer(root, "GET", "policy?bucket=people") == before
+    answer(root, "POST", "users?dry-run=false", {"name": "real"})
+
+
+def test_a_switch_that_is_false_is_off(root):
+    mark = answer(root, "GET", "master-keys")["root"]["mark"]
+    answer(root, "POST", "master-keys?name=a&create=true&root=false")
+    answer(root, "POST", "master-keys?name=a&enable=True&disable=False")
+    keys = answer(root, "GET", "master-keys")
+    assert keys["root"]["mark"] == mark and not keys["keys"][0]["disabled"]
+    answer(root, "POST", "users", {"name": "narrow", "policy": allowing("s3:GetObject")})
+    assert ask(root, "POST", "users?update=false", {"name": "narrow"}).status != 200
+    answer(root, "POST", "catalogue/resume?drill")
+    stays_a_drill = not answer(root, "POST", "catalogue/resume?live=false")["live"]
+    assert answer(root, "POST", "catalogue/resume?live")["live"] and stays_a_drill
+
+
+def test_a_second_change_in_a_request_is_not_dropped(root):
+    answer(root, "POST", "audit?checkpoint&level=writes")
+    assert answer(root, "GET", "audit?state")["level"] == "writes"
+    assert ask(root, "POST", "master-keys?name=b&create&disable").status == 400
+
+
+def test_a_new_secret_does_not_remove_a_policy(root):
+    user = {"name": "leaked", "access_key": "LEAKEDKEY", "secret_key": "leaked-secret", "policy": allowing("s3:GetObject")}
+    answer(root, "POST", "users", user)
+    assert ask(root, "POST", "users?update", {"name": "leaked", "access_key": "LEAKEDKEY", "secret_key": "another-secret"}).status == 400
+    assert answer(root, "GET", "users?name=leaked")["users"][0]["policy"] == user["policy"]
+    assert "changes no access key" in answer(root, "POST", "users?update", user)["notices"][-1]
+    assert "key_policy" in answer(root, "POST", "keys", {"name": "leaked", "policy": user["policy"]})["notices"][-1]
+
+
+def test_a_declared_policy_that_is_no_text_is_refused(root):
+    reply = ask(root, "POST", "apply?user=declared", {"policy": json.loads(allowing("s3:GetObject"))})
+    assert reply.status == 400 and b"policy: must be" in reply.body
+
+
+@pytest.mark.parametrize("more, sees", [((), False), (("s3:ListBucketVersions",), True)])
+def test_readers_of_erasures_and_policies_see_only_objects_that_they_may_list(store, root, more, sees):
+    user = answer(root, "POST", "users", {"name": f"reader-{sees}", "account": "root",
+                                          "policy": allowing("godwit:AdminErasures", "godwit:AdminPolicy", *more)})
+    reader = S3(store.host, store.port, user["access_key"], user["secret_key"])
+    number = answer(root, "POST", "erasures?bucket=people&subject=ann")["id"]
+    erasure = ask(reader, "GET", f"erasures?id={number}&left").body
+    listed = answer(reader, "GET", "policy?bucket=people&key=both")["listed"]
+    assert b'"joint_versions":1' in erasure and (b"both" in erasure, len(listed) == 1) == (sees, sees)
+    shown = store.cli("policy", "explain", "s3://people/both",
+                      env={"AWS_ACCESS_KEY_ID": user["access_key"], "AWS_SECRET_ACCESS_KEY": user["secret_key"]})
+    assert b"no object" not in shown.stdout
+
+
+def test_simultaneous_changes_of_the_audit_settings_both_hold(store, root):
+    with ThreadPoolExecutor(2) as pool:
+        for level, keys in [("writes", "hashed"), ("denied", "plain")] * 10:
+            list(pool.map(lambda url: answer(store.raw(), "POST", url), [f"audit?level={level}", f"audit?keys={keys}"]))
+            state = answer(root, "GET", "audit?state")
+            assert (state["level"], state["keys"]) == (level, keys)

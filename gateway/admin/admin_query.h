@@ -1,0 +1,29 @@
+/* admin_query.h: keeps a change from doing more than its query says.
+ *
+ * The admin API ignores parameters that it does not know. That is harmless
+ * unless a parameter was meant to narrow the change or to prevent it.
+ *
+ * Threads: as request.h.
+ */
+#ifndef GODWIT_GATEWAY_ADMIN_QUERY_H
+#define GODWIT_GATEWAY_ADMIN_QUERY_H
+
+#include <stdbool.h>
+
+struct err;
+struct request;
+
+/* Returns true if the request has the parameter @name with any value but
+ * "false" or "0". Use it for a switch that does more when it is on. */
+bool admin_query_is_on(const struct request *r, const char *name);
+
+/* Returns ERR_BAD_INPUT if a change asks for a dry run that its route would not
+ * make. */
+int admin_query_check_dry_run(const struct request *r, struct err *err);
+
+/* Returns ERR_BAD_INPUT if one of @names, which NULL ends, is given with two
+ * values or is spelt in another way, such as "versionId" for "version". */
+int admin_query_check_selection(const struct request *r,
+                                const char *const *names, struct err *err);
+
+#endif
