@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
+#include "base/text.h"
 #include "cluster/topics.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/admin/admin.h"
@@ -95,7 +96,10 @@ void admin_dispatch(struct request *r)
 
 bool admin_param_is_true(const struct request *r, const char *name)
 {
-    return strcmp(request_param_text(r, name), "true") == 0;
+    const char *text = request_param_text(r, name);
+
+    /* HTTP libraries write a boolean as true, True or 1. */
+    return text_ieq(text, "true") || strcmp(text, "1") == 0;
 }
 
 bool admin_read_slice(struct request *r, struct key_slice *out)

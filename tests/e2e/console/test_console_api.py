@@ -127,4 +127,7 @@ def test_a_bucket_at_a_remote_is_made_fit_for_a_link(store):
     locks = [store.raw().request("GET", bucket, query={"object-lock": ""}).status
              for bucket in ("plain", "fresh")]
     assert locks == [404, 200]
+    for n, (word, status) in enumerate([("True", 200), ("1", 200), ("False", 404), ("0", 404)]):
+        assert prepare(f"spelt-{n}", lock=word).status == 200
+        assert store.raw().request("GET", f"spelt-{n}", query={"object-lock": ""}).status == status
     assert prepare("plain", name="nobody").status == 404
