@@ -53,10 +53,14 @@ static struct target *find_or_add(struct event_alarms *a, const char *name)
     return (void *)(a->targets.data + at);
 }
 
+bool event_alarms_target_fails(const struct meta_event_target *t)
+{
+    return t->trouble[0] != '\0' && t->waiting > 0;
+}
+
 void event_alarms_add(struct event_alarms *a, const struct meta_event_target *t)
 {
-    /* Without waiting events, no attempt would ever end the trouble. */
-    bool fails = t->trouble[0] != '\0' && t->waiting > 0;
+    bool fails = event_alarms_target_fails(t);
     struct target *sum;
 
     if (!fails && t->refused == 0 && t->lost == 0) {

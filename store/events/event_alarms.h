@@ -6,6 +6,8 @@
 #ifndef GODWIT_STORE_EVENT_ALARMS_H
 #define GODWIT_STORE_EVENT_ALARMS_H
 
+#include <stdbool.h>
+
 #include "base/buf.h"
 
 struct meta_event_target;
@@ -15,6 +17,9 @@ struct event_alarms {
     struct buf targets;
 };
 
+/* Returns true if events wait for the target @t, and its last attempt failed.
+ * Without waiting events, no attempt would ever end the trouble. */
+bool event_alarms_target_fails(const struct meta_event_target *t);
 /* Adds what one partition says about the target @t. */
 void event_alarms_add(struct event_alarms *a,
                       const struct meta_event_target *t);

@@ -723,7 +723,7 @@ static void poll_targets(struct sender *base, struct meta *part, uint64_t term,
         seen->refused += list[i].refused;
         event_alarms_add(&seen->alarms, &list[i]);
         seen->lost += list[i].lost;
-        failing += list[i].trouble[0] != '\0';
+        failing += event_alarms_target_fails(&list[i]);
         if (!sender_lane_is_running(&l->base) && has_work(l, &list[i]) &&
             store_may_send(base->store, NULL)) {
             uint64_t wait = start_lane(s, l, &list[i]);

@@ -11,6 +11,7 @@ import pytest
 from rig.events.brokers import Flow, wait
 from rig.storage.mistakes import alarms
 from rig.events.receiver import Receiver
+from rig.util import eventually
 
 
 class Picky(Receiver):
@@ -172,3 +173,20 @@ def test_refused_events_are_limited_and_a_loss_is_reported(server, hook):
     wait(lambda: alarms(server) == {"events-refused"}, "two alarms end")
     flow.remove()
     wait(lambda: not alarms(server), "the events go with their target")
+
+
+def test_a_target_that_nothing_waits_for_is_not_failing(make_server, hook):
+    """The author of the rule is removed, so the events are held, and no attempt can end the trouble."""
+    server = make_server("--partitions", "1")
+    hook.word, hook.status = b"{", 503
+    server.cli("event", "target", "add", "inbox", "--url", f"http://127.0.0.1:{hook.port}/", "--users", "*")
+    server.cli("mb", "s3://inbox")
+    keys = json.loads(server.cli("user", "add", "ann", "--account", "root", "--attach", "readwrite", "--json").stdout)
+    server.client(keys["access_key"], keys["secret_key"]).put_bucket_notification_configuration(
+        Bucket="inbox", NotificationConfiguration={"QueueConfigurations": [
+            {"QueueArn": "arn:aws:sqs:::inbox", "Events": ["s3:ObjectCreated:*"]}]})
+    eventually(lambda: server.metrics()["godwit_event_targets_failing"] == 1)
+    eventually(lambda: "event-target-failing" in alarms(server))
+    server.cli("user", "rm", "/ann")
+    eventually(lambda: "event-target-failing" not in alarms(server))
+    assert server.metrics()["godwit_event_targets_failing"] == 0
