@@ -19,7 +19,7 @@ struct sharing {
     struct store *store;
     struct job *job;
     uint64_t revision; /* of the catalogue, when the limits were read */
-    uint32_t others[META_SERVERS_MAX]; /* that take requests */
+    uint32_t others[META_SERVERS_MAX];
     size_t other_count;
     uint64_t tick_ms; /* when the period ends */
 };
@@ -42,6 +42,7 @@ void rates_listen(struct store *store)
     net_serve(cluster_net(store->cluster), NET_RATES, on_demand, store);
 }
 
+/* A server without the role gateway also answers the requests that it gets. */
 static void find_others(struct sharing *s)
 {
     struct meta_registry registry = {0};
@@ -52,7 +53,6 @@ static void find_others(struct sharing *s)
         for (size_t i = 0; i < registry.server_count; i++) {
             const struct meta_server *other = &registry.servers[i];
             if (other->state != META_SERVER_REMOVED &&
-                (other->roles & META_SERVER_GATEWAY) != 0 &&
                 other->id != cluster_server(s->store->cluster) &&
                 s->other_count < META_SERVERS_MAX) {
                 s->others[s->other_count++] = other->id;

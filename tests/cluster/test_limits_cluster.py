@@ -24,7 +24,10 @@ VERSIONS = (b"<VersioningConfiguration><Status>Enabled</Status>"
 
 @pytest.fixture(scope="module")
 def three():
-    with Cluster(3, flags=["--partitions", "5"]) as c:
+    """The last server answers requests too, although it lacks the role gateway."""
+    with Cluster(3, flags=["--partitions", "5"], start=False) as c:
+        c.members[2].more = ["--roles", "node,meta"]
+        c.start()
         yield c
 
 
