@@ -218,6 +218,8 @@ def metrics_page(godwit: str) -> str:
             "`godwit_devices_overdue`, `godwit_devices_source_down`, `godwit_devices_updating` and\n"
             "`godwit_devices_update_failed` count the [devices](../start/EDGE.md) in those states.\n\n"
             "A name that ends in `_total` is a counter. The others are gauges, except for the histograms.\n\n"
+            "The label `drive` is a drive's position among those of its server, counted from 0. In a cluster, that is not the number that\n"
+            "commands such as `godwit drive drain` take. `godwit status` of that server lists its drives in this order, with their numbers.\n\n"
             "| metric | meaning |\n|---|---|\n" +
             "".join(f"| `{name}`{' (histogram)' * (kind == 'histogram')} | {words} |\n"
                     for name, (kind, words) in sorted(metrics.items())))

@@ -96,7 +96,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} has failed"
+          summary: "the drive at position {{ $labels.drive }} (from 0) of {{ $labels.instance }} has failed"
           description: >-
             `godwit status` shows the reason. Mount a new disk with an empty folder at that
             drive's path (docs/operate/FAILURES.md).
@@ -105,7 +105,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} takes no more shards"
+          summary: "the drive at position {{ $labels.drive }} (from 0) of {{ $labels.instance }} takes no more shards"
           description: >-
             Add a drive or a server.
       - alert: GodwitDriveFillsUp
@@ -113,7 +113,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
+          summary: "the drive at position {{ $labels.drive }} (from 0) of {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
           description: >-
             Add a drive or a server.
       - alert: GodwitDriveFullInAWeek
@@ -123,23 +123,24 @@ groups:
         for: 1h
         labels: {severity: info}
         annotations:
-          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} will be full in a week at the current rate"
+          summary: "the drive at position {{ $labels.drive }} (from 0) of {{ $labels.instance }} will be full in a week at the current rate"
           description: >-
             Add a drive or a server.
       - alert: GodwitCorruptBlocks
         expr: increase(godwit_drive_corrupt_blocks_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} returned damaged blocks, which are being rebuilt"
+          summary: "the drive at position {{ $labels.drive }} (from 0) of {{ $labels.instance }} returned damaged blocks, which are being rebuilt"
           description: >-
             Clients never receive damaged data. If the alert recurs, drain the drive and
-            replace it.
+            replace it. Take its number from `godwit status` of that server, which lists the
+            drives by their position.
       - alert: GodwitScrubLate
         expr: godwit_drive_scrub_age_seconds > 90 * 86400 unless godwit_drive_removed == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} has not been fully scrubbed for {{ $value | humanizeDuration }}"
+          summary: "the drive at position {{ $labels.drive }} (from 0) of {{ $labels.instance }} has not been fully scrubbed for {{ $value | humanizeDuration }}"
           description: >-
             The drive is so slow or busy that no scrub has finished in 90 days. Reduce its
             load or replace it.

@@ -149,6 +149,13 @@ def test_a_server_exports_the_series_of_the_histories(server):
     assert used - set(server.metrics()) == {"up"}  # which is Prometheus's own
 
 
+def test_no_alert_passes_a_drives_position_off_as_its_number():
+    """In a cluster, `godwit drive drain 0` would empty a drive of another server."""
+    for alert, rule in RULES.items():
+        for text in rule["annotations"].values():
+            assert text.count("$labels.drive") == text.count("position {{ $labels.drive }}"), alert
+
+
 @pytest.mark.parametrize("alert", HISTORIES)
 def test_it_fires_only_in_its_first_history(alert, tmp_path):
     (tmp_path / "rule.yml").write_text(yaml.safe_dump({"groups": [{"name": "one", "rules": [RULES[alert]]}]}))
