@@ -1,5 +1,6 @@
 /* Translates between what a cluster stores and the items of its site group.
  * They differ where root's account is named, because each site has its own. */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "store/documents/owner_id.h"
 #include "store/documents/s3_encryption.h"
 #include "store/identity/access.h"
+#include "store/remotes/sites/site_secret.h"
 #include "store/remotes/sites/site_state.h"
 
 /* Neither JSON nor XML can contain these. */
@@ -20,11 +22,12 @@
 struct root {
     const char *name;
     char account[13], canonical[65];
+    bool spares_names; /* the account's id stays where it is part of a name */
 };
 
 static void read_root(const struct store *store, struct root *out)
 {
-    out->name = access_root_name(store);
+    *out = (struct root){.name = access_root_name(store)};
     access_account(out->name, out->account);
     owner_id(out->name, out->canonical);
 }
@@ -74,7 +77,25 @@ bool site_item_blocks_sse_c(const struct site_item *item)
     return e.blocks_sse_c;
 }
 
-static void replace_text(struct buf *b, const char *from, const char *to)
+static bool is_of_name(uint8_t c)
+{
+    return isalnum(c) || c > 127 || (c != '\0' && strchr("-_./=<>", c) != NULL);
+}
+
+/* Returns true if the @len bytes at @at belong to the name of a bucket, a key
+ * or a tag, which is the same at all sites. An id that names an account is a
+ * whole JSON value, or a whole field of an ARN. */
+static bool is_in_name(const struct buf *b, const uint8_t *at, size_t len)
+{
+    size_t before = (size_t)(at - b->data);
+
+    return (before > 0 && is_of_name(at[-1])) ||
+           (before + len < b->len && is_of_name(at[len])) ||
+           (before >= 3 && memcmp(at - 3, ":::", 3) == 0);
+}
+
+static void replace_text(struct buf *b, const char *from, const char *to,
+                         bool spares_names)
 {
     size_t len = strlen(from), at = 0;
     struct buf out = {0};
@@ -82,7 +103,7 @@ static void replace_text(struct buf *b, const char *from, const char *to)
 
     while ((found = memmem(b->data + at, b->len - at, from, len)) != NULL) {
         buf_append(&out, b->data + at, (size_t)(found - b->data) - at);
-        buf_str(&out, to);
+        buf_str(&out, spares_names && is_in_name(b, found, len) ? from : to);
         at = (size_t)(found - b->data) + len;
     }
     if (at > 0) {
@@ -130,8 +151,8 @@ static void translate(const struct root *root, const char *name, bool out,
     if (setting == META_CONFIG_ACL) {
         replace_in_acl(value, pairs[0][!out], pairs[0][out]);
     } else if (setting != META_CONFIG_OBJECT_LOCK) { /* which is binary */
-        replace_text(value, pairs[1][!out], pairs[1][out]);
-        replace_text(value, pairs[2][!out], pairs[2][out]);
+        replace_text(value, pairs[1][!out], pairs[1][out], false);
+        replace_text(value, pairs[2][!out], pairs[2][out], root->spares_names);
     }
 }
 
@@ -195,7 +216,54 @@ static bool is_shared(const struct site_item *item)
     }
 }
 
-void site_export(const struct store *store, struct site_items *present)
+static bool has_placeholder_in_name(const struct buf *value)
+{
+    const size_t len = strlen(ACCOUNT);
+
+    for (size_t i = 0; i + len <= value->len; i++) {
+        if (memcmp(value->data + i, ACCOUNT, len) == 0 &&
+            is_in_name(value, value->data + i, len)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Releases before 0.8.0 translated the account's id within names too. An item
+ * that they have shared so keeps that form. Otherwise each site would find a
+ * change of its own in it, and overwrite the names at the other sites. */
+static bool keeps_old_form(struct store *store, const struct site_item *stored,
+                           const struct site_item *new_form,
+                           const struct site_item *old_form)
+{
+    if (stored == NULL || site_digest(new_form) == site_digest(old_form) ||
+        site_secret_has_seen(store, stored, site_digest(new_form))) {
+        return false;
+    }
+    return site_secret_has_seen(store, stored, site_digest(old_form)) ||
+           has_placeholder_in_name(&stored->value);
+}
+
+static void export_value(struct store *store, struct root root,
+                         const struct site_items *stored,
+                         struct site_item *item)
+{
+    struct site_item old_form = {.name = item->name};
+
+    buf_append(&old_form.value, item->value.data, item->value.len);
+    translate(&root, item->name, true, &old_form.value);
+    root.spares_names = true;
+    translate(&root, item->name, true, &item->value);
+    if (keeps_old_form(store, site_find(stored, item->name), item, &old_form)) {
+        buf_wipe(&item->value);
+        item->value = old_form.value;
+    } else {
+        buf_wipe(&old_form.value);
+    }
+}
+
+void site_export(struct store *store, const struct site_items *stored,
+                 struct site_items *present)
 {
     struct root root;
     size_t kept = 0;
@@ -212,7 +280,7 @@ void site_export(const struct store *store, struct site_items *present)
         if (kind == SITE_BUCKET || kind == SITE_SETTING) {
             rename_item(store, item);
         }
-        translate(&root, item->name, true, &item->value);
+        export_value(store, root, stored, item);
         present->list[kept++] = *item;
     }
     present->count = kept;
@@ -236,7 +304,7 @@ void site_import(const struct store *store, const struct site_item *item,
 
 /* JSON allows this character, but no id has it. */
 static const struct root neutral_root = {META_ROOT_USER, "\177account\177",
-                                         "\177canonical\177"};
+                                         "\177canonical\177", false};
 
 const char *site_record_import(const struct site_item *holder, struct buf *out)
 {

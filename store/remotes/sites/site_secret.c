@@ -185,6 +185,20 @@ void site_secrets_recognize(struct store *store, struct site_state *s)
     mem_wipe(key, sizeof key);
 }
 
+bool site_secret_has_seen(struct store *store, const struct site_item *stored,
+                          uint64_t digest)
+{
+    uint32_t sought = (uint32_t)digest;
+    uint8_t key[MASTER_KEY];
+
+    if (field_of(stored) > 0 && stored->seen != 0 && !has_digests(stored) &&
+        seen_key(store, key, NULL) == 0) {
+        sought = hide(key, sought);
+        mem_wipe(key, sizeof key);
+    }
+    return stored->seen >> 32 == sought || (uint32_t)stored->seen == sought;
+}
+
 /* ---- storing ---- */
 
 int site_secret_lock(struct store *store, struct site_item *item,

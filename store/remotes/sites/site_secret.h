@@ -38,6 +38,11 @@ void site_secrets_unlock(struct store *store, struct site_state *s);
  * their final form. */
 void site_secrets_recognize(struct store *store, struct site_state *s);
 
+/* Returns true if the field @seen of the @stored item names @digest, even if
+ * that field is not restored yet. */
+bool site_secret_has_seen(struct store *store, const struct site_item *stored,
+                          uint64_t digest);
+
 /* Appends the encoded @count @items, for command_site_items. The catalogue
  * cannot order two encrypted values with the same timestamp, so this function
  * settles such a tie first. It returns ERR_BUSY if the stored item has changed

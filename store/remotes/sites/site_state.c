@@ -243,7 +243,7 @@ int site_state_read(struct store *store, bool always, struct site_state *out,
     out->has_ledger = meta_format(store->meta) >= META_FORMAT_REVOCATIONS;
     site_secrets_unlock(store, out);
     read_sites(store, out);
-    site_export(store, &out->present);
+    site_export(store, &out->stored, &out->present);
     site_secrets_recognize(store, out);
     return rc;
 }

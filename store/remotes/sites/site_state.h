@@ -210,8 +210,9 @@ void site_compare_setting(const struct site_state *s, const char *bucket,
  * other sites. @present holds the items as meta_site_present has read them from
  * the catalogue, and is changed in place. The function drops the items that
  * sites do not share, and replaces references to this cluster's root account
- * with placeholders. */
-void site_export(const struct store *store, struct site_items *present);
+ * with placeholders. @stored has the items of the group. */
+void site_export(struct store *store, const struct site_items *stored,
+                 struct site_items *present);
 /* Appends the value of @item to @out, translated for use in this cluster.
  * Shared items refer to the root account by placeholders, because each site has
  * its own root. The function replaces those placeholders with this cluster's

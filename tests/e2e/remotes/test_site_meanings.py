@@ -1,0 +1,80 @@
+"""Goal: a right or a setting means at every site what it meant where it was made, and
+ends there too.
+
+Method: two new stores with different roots for each test.
+"""
+import json
+import struct
+
+import boto3
+import pytest
+
+from rig.remotes.site_group import Site, wait_until_synced
+
+
+@pytest.fixture
+def sites(make_server):
+    made = Site(make_server()), Site(make_server())
+    yield made
+    for site in made:
+        site.line.close()
+
+
+def iam(site, service="iam"):
+    return boto3.client(service, endpoint_url=site.server.endpoint, region_name="us-east-1",
+                        aws_access_key_id=site.server.credentials[0],
+                        aws_secret_access_key=site.server.credentials[1])
+
+
+def account(site):
+    return iam(site, "sts").get_caller_identity()["Account"]
+
+
+def policy(resource, **more):
+    return json.dumps({"Version": "2012-10-17", "Statement": [{
+        "Effect": "Allow", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{resource}",
+        **more}]})
+
+
+def test_an_account_id_is_translated_only_where_it_names_the_account(sites):
+    a, b = sites
+    number = account(a)
+    bucket = f"state-{number}"
+
+    def text(site):
+        return policy(f"{bucket}/{number}/*",
+                      Principal={"AWS": [account(site), f"arn:aws:iam::{account(site)}:root"]})
+
+    a.s3.create_bucket(Bucket=bucket)
+    a.s3.put_bucket_policy(Bucket=bucket, Policy=text(a))
+    a.s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [
+        {"Status": "Enabled", "Filter": {"Prefix": number}, "Expiration": {"Days": 1}}]})
+    b.join(a)
+    wait_until_synced(a, b)
+    for site in sites:
+        assert site.s3.get_bucket_policy(Bucket=bucket)["Policy"] == text(site)
+        assert site.s3.get_bucket_lifecycle_configuration(
+            Bucket=bucket)["Rules"][0]["Filter"] == {"Prefix": number}
+
+
+def test_an_item_of_an_earlier_release_is_taken_for_no_local_change(sites):
+    """Those releases sent a placeholder for the account's id within names too."""
+    a, b = sites
+    a.s3.create_bucket(Bucket="logs")
+    a.s3.put_bucket_policy(Bucket="logs", Policy=policy("logs/first", Principal="*"))
+    b.join(a)
+    wait_until_synced(a, b)
+    items = a.server.raw().request("GET", path="/-/site/items").body
+    begin = items.index(b"setting\nlogs\n") - 4
+    name = items[begin:begin + 4 + struct.unpack_from("<I", items, begin)[0]]
+    stamp = struct.unpack_from("<Q", items, begin + len(name))[0]
+    value = b"+" + policy("logs/ID/*", Principal="*").encode().replace(b"ID", b"\1A")
+    item = name + struct.pack("<QI", stamp + 1, len(value)) + value + b"\0"
+    assert a.server.raw().request("POST", path="/-/site/items", body=item).status == 200
+    wait_until_synced(a, b)
+    for site in sites:
+        assert f"logs/{account(site)}/*" in site.s3.get_bucket_policy(Bucket="logs")["Policy"]
+    a.s3.put_bucket_policy(Bucket="logs", Policy=policy("logs/last", Principal="*"))
+    wait_until_synced(a, b)
+    for site in sites:
+        assert "logs/last" in site.s3.get_bucket_policy(Bucket="logs")["Policy"]
