@@ -368,7 +368,8 @@ static const char *setting_name(uint64_t kind)
     }
 }
 
-/* Refuses a bucket or an access key that belongs to somebody else here. */
+/* Refuses an item that belongs to somebody else here, or grants other rights.
+ */
 static int judge_item(const struct joining *j, const struct site_item *item,
                       struct err *err)
 {
@@ -396,6 +397,8 @@ static int judge_item(const struct joining *j, const struct site_item *item,
         }
         site_fields_free(&value);
         site_fields_free(&own_value);
+    } else if (own != NULL && !j->returns) {
+        rc = site_judge_namesake(own, item, err);
     }
     meta_bucket_free(&bucket);
     site_fields_free(&name);

@@ -228,6 +228,14 @@ bool site_shares_setting(uint64_t kind);
 /* Returns true if @item is a setting by which a bucket blocks SSE-C. */
 bool site_item_blocks_sse_c(const struct site_item *item);
 
+/* ---- site_namesakes.c ---- */
+
+/* At a first join, a group, a role or a managed policy of this cluster gives
+ * way to its namesake, and whoever has it gets the namesake's rights. Returns
+ * ERR_PRECONDITION if those differ. */
+int site_judge_namesake(const struct site_item *own,
+                        const struct site_item *theirs, struct err *err);
+
 /* ---- site_apply.c ---- */
 
 /* Proposes and wipes @command. The audit log names the group as its actor. */

@@ -78,3 +78,19 @@ def test_an_item_of_an_earlier_release_is_taken_for_no_local_change(sites):
     wait_until_synced(a, b)
     for site in sites:
         assert "logs/last" in site.s3.get_bucket_policy(Bucket="logs")["Policy"]
+
+
+def test_a_first_join_refuses_namesakes_that_grant_other_rights(sites):
+    a, b = sites
+    for site, resource in ((a, "*"), (b, "own/*")):
+        iam(site).create_group(GroupName="staff")
+        iam(site).put_group_policy(GroupName="staff", PolicyName="p",
+                                   PolicyDocument=policy(resource))
+        arn = iam(site).create_policy(PolicyName="app",
+                                      PolicyDocument=policy(resource))["Policy"]["Arn"]
+    assert b"staff grants different rights" in b.join(a, check=False).stderr
+    iam(b).put_group_policy(GroupName="staff", PolicyName="p", PolicyDocument=policy("*"))
+    assert b"app grants different rights" in b.join(a, check=False).stderr
+    iam(b).create_policy_version(PolicyArn=arn, SetAsDefault=True,
+                                 PolicyDocument=json.dumps(json.loads(policy("*")), indent=1))
+    b.join(a)
