@@ -493,7 +493,11 @@ void site_compare_setting(const struct site_state *s, const char *bucket,
     }
     stored = site_find(&s->stored, name);
     present = site_find(&s->present, name);
-    if (site_digest(stored) != site_digest(present)) {
+    if (kind != META_CONFIG_STORE_POLICY) {
+        /* Even the same value must beat an earlier one that has yet to arrive.
+         */
+        record_change(name, present, site_stamp_after(stored, time_ms), record);
+    } else if (site_digest(stored) != site_digest(present)) {
         record_local(s, stored, present, time_ms, record);
     }
     free(name);

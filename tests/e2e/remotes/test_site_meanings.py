@@ -94,3 +94,17 @@ def test_a_first_join_refuses_namesakes_that_grant_other_rights(sites):
     iam(b).create_policy_version(PolicyArn=arn, SetAsDefault=True,
                                  PolicyDocument=json.dumps(json.loads(policy("*")), indent=1))
     b.join(a)
+
+
+def test_a_later_setting_wins_although_it_changed_nothing_at_its_site(sites):
+    a, b = sites
+    a.s3.create_bucket(Bucket="shown")
+    b.join(a)
+    wait_until_synced(a, b)
+    a.line.down = b.line.down = True
+    a.s3.put_bucket_policy(Bucket="shown", Policy=policy("shown/*", Principal="*"))
+    b.s3.delete_bucket_policy(Bucket="shown")
+    a.line.down = b.line.down = False
+    wait_until_synced(a, b)
+    assert [site.server.raw().request("GET", "shown", query=[("policy", "")]).status
+            for site in sites] == [404, 404]
