@@ -454,19 +454,43 @@ static int admit_members(struct sites *s, const struct site_state *state,
     return rc;
 }
 
-/* Removes the keys and remotes of the sites that have left, or with @all of
- * every site. Each is told once if it can be reached. */
-static int part(struct sites *s, const struct site_state *state, bool all,
-                struct err *err)
+/* Removes the keys of the sites that have left, or with @all of every site.
+ * Each is told once if it can be reached. */
+static int remove_keys(struct sites *s, const struct site_state *state,
+                       bool all, struct err *err)
 {
     int rc = 0;
 
     for (size_t i = 0; i < state->site_count && rc == 0; i++) {
         const struct site *site = &state->sites[i];
+
         if (all || !site->member) {
             send_items(s, state, site, UINT64_MAX, false, err);
             rc = site_set_key(s->store, site, false, err);
-            rc = rc == 0 ? site_set_remote(s->store, NULL, site, err) : rc;
+        }
+    }
+    return rc;
+}
+
+/* Removes their keys and remotes. All keys go first, because they have root's
+ * rights, and a remote that is in use may stay for long. */
+static int part(struct sites *s, const struct site_state *state, bool all,
+                struct err *err)
+{
+    int rc = remove_keys(s, state, all, err);
+
+    for (size_t i = 0; i < state->site_count && rc == 0; i++) {
+        const struct site *site = &state->sites[i];
+
+        if (all || !site->member) {
+            rc = site_set_remote(s->store, NULL, site, err);
+        }
+        if (rc == ERR_PRECONDITION) {
+            err_set(err, rc,
+                    "the remote " SITE_REMOTE_PREFIX
+                    "%s is still used by a link, a move, a storage class or "
+                    "godwit catalogue follow, although its site is gone",
+                    site->id);
         }
     }
     return rc;
@@ -477,11 +501,12 @@ static int dissolve(struct sites *s, const struct site_state *state,
                     struct err *err)
 {
     const struct buf none = {0};
-    int rc = link_all(s, state, false) == 0
-                 ? part(s, state, true, err)
-                 : err_set(err, ERR_BUSY,
-                           "a bucket is still linked to another site");
+    size_t linked = link_all(s, state, false);
+    int rc = part(s, state, true, err);
 
+    if (rc == 0 && linked > 0) {
+        rc = err_set(err, ERR_BUSY, "a bucket is still linked to another site");
+    }
     if (rc == 0) {
         rc = merge_ledger(s, state, err);
     }

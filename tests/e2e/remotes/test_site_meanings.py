@@ -10,6 +10,7 @@ import boto3
 import pytest
 
 from rig.remotes.site_group import Site, wait_until_synced
+from rig.util import eventually
 
 
 @pytest.fixture
@@ -108,3 +109,16 @@ def test_a_later_setting_wins_although_it_changed_nothing_at_its_site(sites):
     wait_until_synced(a, b)
     assert [site.server.raw().request("GET", "shown", query=[("policy", "")]).status
             for site in sites] == [404, 404]
+
+
+def test_all_keys_of_the_group_end_although_its_remote_is_in_use(sites):
+    """The keys are in the order of the sites' ids, so the first remote matters."""
+    sites[1].join(sites[0])
+    sites[0].s3.create_bucket(Bucket="vault")
+    wait_until_synced(*sites)
+    stays = next(site for site in sites if site.sites()[1]["own"])
+    other = stays.sites()[0]["id"]
+    stays.cli("class", "add", "VAULT", "--remote", f"site-{other}", "--bucket", "vault")
+    stays.cli("site", "leave", other, "--force")
+    eventually(lambda: b"GODWITSITE" not in stays.cli("key", "ls").stdout, timeout=20)
+    eventually(lambda: f"site-{other} is still used" in stays.server.log())
