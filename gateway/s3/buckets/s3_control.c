@@ -1,5 +1,6 @@
 #include "gateway/s3/buckets/s3_control.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -148,7 +149,7 @@ static enum s3_error merge(struct request *r, const struct s3_tags *there,
     return e;
 }
 
-void s3_tag_resource(struct request *r)
+static void add_tags(struct request *r)
 {
     struct s3_tags there = {0}, tags = {0};
     struct err err = {{0}};
@@ -167,7 +168,7 @@ void s3_tag_resource(struct request *r)
     s3_tags_free(&tags);
 }
 
-void s3_untag_resource(struct request *r)
+static void remove_tags(struct request *r)
 {
     struct s3_tags there = {0}, tags = {0};
 
@@ -182,4 +183,25 @@ void s3_untag_resource(struct request *r)
     write_tags(r, &tags);
     s3_tags_free(&there);
     s3_tags_free(&tags);
+}
+
+/* The catalogue replaces a bucket's tags as a whole, so two changes must not
+ * start from the same tags. */
+static void change_alone(struct request *r, void (*change)(struct request *r))
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+
+    pthread_mutex_lock(&mutex);
+    change(r);
+    pthread_mutex_unlock(&mutex);
+}
+
+void s3_tag_resource(struct request *r)
+{
+    change_alone(r, add_tags);
+}
+
+void s3_untag_resource(struct request *r)
+{
+    change_alone(r, remove_tags);
 }

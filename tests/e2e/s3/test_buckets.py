@@ -3,9 +3,12 @@ birth, whose a bucket is expected to be, and features that nobody set.
 
 Method: boto3 on the shared store, our own client for what boto3 does not send.
 """
+from concurrent.futures import ThreadPoolExecutor
+
 import boto3
 import pytest
 
+from rig.s3.sigv4 import uri_encode
 from rig.setups import REGION
 from rig.util import refused
 
@@ -29,6 +32,19 @@ def test_documents_that_make_a_bucket(s3, raw, bucket, inside, status, code):
     if status == 200 and "Tags" in inside:
         assert s3.get_bucket_tagging(Bucket=made)["TagSet"] == [
             {"Key": "a", "Value": "b"}]
+
+
+def test_tags_that_are_added_at_once_all_stay(server, s3, bucket):
+    def add(key):
+        return server.raw().request(
+            "POST", path="/v20180820/tags/" + uri_encode(f"arn:aws:s3:::{bucket}", safe="/"),
+            headers={"x-amz-account-id": "123456789012"},
+            body=(f"<TagResourceRequest><Tags><Tag><Key>{key}</Key><Value/></Tag></Tags>"
+                  "</TagResourceRequest>").encode()).status
+
+    with ThreadPoolExecutor(8) as pool:
+        assert set(pool.map(add, range(24))) == {204}
+    assert len(s3.get_bucket_tagging(Bucket=bucket)["TagSet"]) == 24
 
 
 def test_buckets_are_listed_by_region(raw, bucket):
