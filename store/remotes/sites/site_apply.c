@@ -457,6 +457,12 @@ static int apply_setting(struct change *c)
     if (rc == 0) {
         rc = read_bucket(c, &bucket);
     }
+    if (rc == 0 && kind == META_CONFIG_OBJECT_LOCK && !c->wanted) {
+        rc = err_set(c->err, ERR_BUCKET_STATE,
+                     "another site has made the bucket anew without Object "
+                     "Lock, which cannot end here; set it there too, or "
+                     "delete the bucket");
+    }
     if (rc == 0 && kind == META_CONFIG_OBJECT_LOCK) {
         rc = site_keep_versions(c->store, &bucket, c->err);
     }
