@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/sealed/armor.h"
 #include "crypto/digest.h"
 #include "crypto/seal/age.h"
 #include "crypto/seal/seal.h"
@@ -152,14 +153,35 @@ static bool has_recipients(const struct reseal_keys *k, const struct buf *head,
     return same;
 }
 
+/* Of what is in neither format, only an age file in armor needs a key. */
+static int look_for_armor(const struct reseal_keys *k, const struct buf *head,
+                          enum reseal_need *out, struct err *err)
+{
+    struct armor armor = {0};
+    struct buf decoded = {0};
+    int rc = 0;
+
+    (void)armor_update(&armor, head->data, head->len, &decoded, NULL);
+    if (decoded.len == 0 || !is_age(&decoded)) {
+        *out = RESEAL_NOT_SEALED;
+    } else if (has_recipients(k, &decoded, NULL)) {
+        *out = RESEAL_NOT_NEEDED;
+    } else {
+        rc = err_set(err, ERR_UNSUPPORTED,
+                     "it is an age file in ASCII armor: open it with godwit "
+                     "open --armor, and seal it anew");
+    }
+    buf_free(&decoded);
+    return rc;
+}
+
 int reseal_look(const struct reseal_keys *k, const struct buf *head,
                 const char *mark, enum reseal_need *out, struct err *err)
 {
     int rc = ERR_DENIED;
 
     if (!is_age(head) && !seal_is_envelope(head->data, head->len)) {
-        *out = RESEAL_NOT_SEALED;
-        return 0;
+        return look_for_armor(k, head, out, err);
     }
     if (has_recipients(k, head, mark)) {
         *out = RESEAL_NOT_NEEDED;

@@ -46,7 +46,7 @@ enum reseal_need {
 
 /* Judges an object by its head. @mark is what reseal_mark gave when the object
  * was stored, or NULL. Returns ERR_DENIED if no identity opens the header, and
- * another error if the header is damaged. */
+ * another error if the header is damaged or in ASCII armor. */
 int reseal_look(const struct reseal_keys *k, const struct buf *head,
                 const char *mark, enum reseal_need *out, struct err *err);
 /* An age file does not name its recipients. This computes a text from them and

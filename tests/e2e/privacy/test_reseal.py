@@ -4,6 +4,7 @@ undoes no other change; and it succeeds only if no sealed version needs the old 
 Method: one store of three partitions. Results are opened by seal_reference.py or by
 age. A proxy lets a test act just before a chosen request of the command.
 """
+import base64
 import contextlib
 import datetime
 import http.client
@@ -204,6 +205,18 @@ def test_formats_stay(w):
     assert (w.folder / "out").read_bytes() == text
     assert "2 had" in w.reseal()
     assert "2 resealed" in w.reseal(to=(w.new, Key(w.store, w.folder / "other spare")))
+
+
+def test_a_file_in_armor_is_not_taken_for_plain(w):
+    def put_armored(to):
+        text = base64.encodebytes(w.sealed(util.blob(50_000), "--age", to=to)).decode()
+        w.do("put_object", "armored", Body=f"-----BEGIN AGE ENCRYPTED FILE-----\n{text}-----END AGE ENCRYPTED FILE-----\n")
+
+    w.put("binary")
+    put_armored(w.old)
+    assert re.search("^left .*/armored: .*ASCII armor", w.reseal(to=[w.new], status=1), re.M)
+    put_armored(w.new)
+    assert "2 had" in w.reseal(to=[w.new])
 
 
 def test_what_cannot_be_resealed_is_named_and_kept(w):
