@@ -147,6 +147,10 @@ static void make_mark(const struct readings_job *job,
     if (job->folder->shape[0] != '\0') {
         json_write_text(&w, "shape", job->folder->shape);
     }
+    /* Earlier releases dropped lone base sums and invalid times. */
+    if (job->shape.senml) {
+        json_write_bool(&w, "all_fields", true);
+    }
     if (job->shape.time != NULL) {
         tzset();
         json_write_textf(&w, "time", "%s %s %ld", job->shape.time, tzname[1],
@@ -703,7 +707,8 @@ static void report(const struct run *run)
     if (run->untimed > 0) {
         say("%" PRIu64
             " reading%s had no valid time in %s, and got that of the device",
-            run->untimed, plural(run->untimed), job->shape.time);
+            run->untimed, plural(run->untimed),
+            job->shape.senml ? "bt and t" : job->shape.time);
     }
     if (job->quiet) {
         return;

@@ -154,8 +154,17 @@ static double sum_of(const struct json_node *a, const struct json_node *b)
            (b != NULL ? strtod(b->text, NULL) : 0);
 }
 
-/* Writes a record without base fields, and takes its own into @base. */
-static void resolve(const struct json_node *record,
+static void put_member(const struct json_node *m, struct json_writer *w)
+{
+    if (m != NULL) {
+        buf_append(json_write_value(w, m->name), m->raw, m->raw_len);
+    }
+}
+
+/* Writes a record without base fields, and takes its own into @base. Returns
+ * false if its time is invalid, and then writes the fields of that as they are.
+ */
+static bool resolve(const struct json_node *record,
                     const struct json_node *base[FIELDS], uint64_t *time_ms,
                     struct json_writer *w)
 {
@@ -166,7 +175,7 @@ static void resolve(const struct json_node *record,
         if (field_of(m->name) != FIELDS) {
             (m->name[0] == 'b' ? base : own)[field_of(m->name)] = m;
         } else {
-            buf_append(json_write_value(w, m->name), m->raw, m->raw_len);
+            put_member(m, w);
         }
     }
     json_write_textf(w, "n", "%s%s", json_text_or(base[NAME], "", ""),
@@ -182,14 +191,23 @@ static void resolve(const struct json_node *record,
             buf_printf(json_write_value(w, own[f]->name), "%.17g", sum);
         }
     }
+    if (own[SUM] == NULL && base[SUM] != NULL) { /* section 4.5.4 */
+        json_write_raw(w, "s", "%s", base[SUM]->text);
+    }
     seconds = sum_of(base[TIME], own[TIME]);
-    (void)take_ms(
-        seconds * 1000 + (seconds < SENML_RELATIVE_END ? (double)*time_ms : 0),
-        time_ms);
+    if (take_ms(seconds * 1000 +
+                    (seconds < SENML_RELATIVE_END ? (double)*time_ms : 0),
+                time_ms)) {
+        return true;
+    }
+    put_member(base[TIME], w);
+    put_member(own[TIME], w);
+    return false;
 }
 
 static int pass_records(const struct readings_shape *s, const struct reading *r,
-                        reading_sink_f sink, void *arg, struct err *err)
+                        uint64_t *untimed, reading_sink_f sink, void *arg,
+                        struct err *err)
 {
     const struct json_node *base[FIELDS] = {0};
     int rc = 0;
@@ -200,7 +218,7 @@ static int pass_records(const struct readings_shape *s, const struct reading *r,
         struct buf json = {0};
         struct json_writer w = json_write_start(&json);
         struct json_tree *tree = NULL;
-        resolve(record, base, &row.time_ms, &w);
+        *untimed += !resolve(record, base, &row.time_ms, &w);
         json_write_finish(&w);
         (void)json_content_read(json.data, json.len, JSON_TREE_LAX_NODES_MAX,
                                 &tree, NULL);
@@ -230,7 +248,7 @@ int readings_shape_apply(const struct readings_shape *s,
     struct reading timed = *r;
 
     if (s->senml && is_pack(r->value)) {
-        return pass_records(s, r, sink, arg, err);
+        return pass_records(s, r, untimed, sink, arg, err);
     }
     if (s->time != NULL &&
         !take_time(find_member(r->value, s->time), &timed.time_ms)) {

@@ -14,7 +14,7 @@ struct readings_shape {
 };
 
 /* Passes the rows of @r to @sink, and fails only if that does. It increments
- * *@untimed if @r lacks the time that @s names. */
+ * *@untimed for each row that lacks the time that @s names. */
 int readings_shape_apply(const struct readings_shape *s,
                          const struct reading *r, uint64_t *untimed,
                          reading_sink_f sink, void *arg, struct err *err);

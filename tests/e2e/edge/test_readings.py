@@ -517,6 +517,16 @@ def test_senml_records_are_resolved(place):
     assert [row["time"] - NINE for row in rows] == [-60000, -60500, -3000, 0]
 
 
+def test_senml_drops_no_base_sum_and_no_time(place):
+    place.put(gathered([{"bs": 1000, "n": "a", "v": 1}, {"n": "b", "s": 5}]))
+    place.put(gathered([{"bt": NINE, "n": "c", "v": 2}, {"n": "d", "t": 7, "v": 3}]))  # in milliseconds
+    done = place.run("--senml")
+    assert members(map(json.loads, done.stdout.splitlines())) == [
+        {"n": "a", "v": 1, "s": 1000}, {"n": "b", "s": 1005},
+        {"n": "c", "v": 2, "bt": NINE}, {"n": "d", "v": 3, "bt": NINE, "t": 7}]
+    assert b"2 readings had no valid time in bt and t" in done.stderr
+
+
 def test_whole_hours_cut_no_file(place):
     for start in NINE - HOUR, NINE, NINE + HOUR:  # each object reaches into the next hour
         times = start, start + HOUR // 2, start + HOUR
