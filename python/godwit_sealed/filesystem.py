@@ -214,8 +214,10 @@ class SealedFileSystem(AbstractFileSystem):
 
     def find(self, path: str, maxdepth: int | None = None, withdirs: bool = False, detail: bool = False,
              sizes: bool = False, unopened: list[str] | None = None, listed: list[str] | None = None,
-             **kwargs: Any) -> Any:
-        """`listed` receives all paths, so that `glob` can tell which it has skipped."""
+             folders: set[str] | None = None, **kwargs: Any) -> Any:
+        """`listed` receives all paths, so that `glob` can tell which it has skipped. `folders` receives
+        all folders, also those that an object of the same name hides.
+        """
         _warn_of_ignored(kwargs)
         if maxdepth is not None and maxdepth < 1:
             raise ValueError("maxdepth: it must be at least 1")
@@ -225,6 +227,8 @@ class SealedFileSystem(AbstractFileSystem):
             below = []
         # If a file and a folder have the same name, the file stays.
         found = {info["name"]: info for info in below if withdirs and info["type"] == "directory"}
+        if folders is not None:
+            folders.update(found)
         found |= {info["name"]: info for info in below if info["type"] == "file"}
         if listed is not None:
             listed += found
@@ -233,11 +237,13 @@ class SealedFileSystem(AbstractFileSystem):
         return {name: self._with_size(found[name], path) if sizes else found[name] for name in sorted(found)}
 
     def glob(self, path: str, maxdepth: int | None = None, detail: bool = False, sizes: bool = False,
-             withdirs: bool = True, unopened: list[str] | None = None, **kwargs: Any) -> Any:
+             withdirs: bool = True, unopened: list[str] | None = None, folders: set[str] | None = None,
+             **kwargs: Any) -> Any:
         _warn_of_ignored(kwargs)
         (bucket, key), listed = self._split(path), list[str]()
         if has_magic(path):
-            found = super().glob(path, maxdepth, detail=True, withdirs=withdirs, unopened=unopened, listed=listed)
+            found = super().glob(path, maxdepth, detail=True, withdirs=withdirs, unopened=unopened, listed=listed,
+                                 folders=folders)
         else:
             try:
                 found = {self._strip_protocol(path): self._lookup(path)}
@@ -317,18 +323,21 @@ class SealedFileSystem(AbstractFileSystem):
 
     def _expand(self, source: str, recursive: bool, maxdepth: int | None, unopened: list[str]) -> placing.Found:
         """Unlike fsspec's `expand_path`, this tells files from folders without a request for each."""
-        is_pattern = has_magic(source)
-        infos = self.glob(source if is_pattern else source.rstrip("/"), maxdepth, detail=True, unopened=unopened)
+        is_pattern, folders = has_magic(source), set[str]()
+        infos = self.glob(source if is_pattern else source.rstrip("/"), maxdepth, detail=True, unopened=unopened,
+                          folders=folders)
         matches = {info["name"]: info["type"] for info in infos.values()}
         if not matches:
             raise FileNotFoundError(errno.ENOENT, "there is no such object or folder", source)
         files = {name for name, kind in matches.items() if kind == "file"}
+        if files and not is_pattern and self._insists_on_folder(source):
+            files.clear()
         if not (files or is_pattern or recursive or self._get_like_fsspec):
             raise IsADirectoryError(errno.EISDIR, "give recursive=True for a folder", source)
         if self._get_like_fsspec and is_pattern and maxdepth is not None:
             maxdepth -= 1  # fsspec counts the matches as the first level.
             recursive = recursive and maxdepth > 0
-        for name in matches.keys() - files if recursive else ():
+        for name in (matches.keys() - files) | (files & folders) if recursive else ():
             files.update(self.find(name, maxdepth, unopened=unopened))
         return placing.Found(is_pattern, sorted(matches), sorted(files))
 
@@ -378,7 +387,12 @@ class SealedFileSystem(AbstractFileSystem):
 
     def _names_one_object(self, source: str, version_id: str | None) -> bool:
         path, version_id = self._split_version(source, version_id)
-        return not has_magic(path) and (version_id is not None or self.isfile(path))
+        return not has_magic(path) and (version_id is not None
+                                        or self.isfile(path) and not self._insists_on_folder(source))
+
+    def _insists_on_folder(self, source: str) -> bool:
+        """A final slash chooses the folder if an object has the same name."""
+        return source.endswith("/") and self._listing.is_folder(*self._split(source))
 
     def _refuse(self, *args: Any, **kwargs: Any) -> NoReturn:
         raise PermissionError(errno.EROFS, "godwit:// can only be read")

@@ -253,6 +253,18 @@ def test_a_download_ends_if_the_store_is_unreachable(options, tmp_path, monkeypa
     assert len(calls) == 1
 
 
+def test_get_omits_no_folder_that_is_named_like_an_object(fs, put, bucket, tmp_path):
+    for key in "top/a", "top/a/x", "top/b":
+        put(key, key.encode())
+    fs.get(f"{bucket}/top/a/", tmp_path / "folder", recursive=True)
+    assert (tmp_path / "folder/x").read_bytes() == b"top/a/x"
+    fs.get(f"{bucket}/top/a", tmp_path / "object")
+    assert (tmp_path / "object").read_bytes() == b"top/a"
+    with pytest.raises(DownloadError, match="'a/x': 'a/' collides with 'a'"):
+        fs.get(f"{bucket}/top/*", tmp_path / "all", recursive=True)
+    assert (tmp_path / "all/b").read_bytes() == b"top/b"
+
+
 def test_a_tilde_is_the_home_folder(fs, put, bucket, tmp_path, monkeypatch):
     path = put("a", b"a")
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
