@@ -203,7 +203,7 @@ def test_a_pattern_that_skips_sealed_names_says_so(fs, put, bucket, owner):
     path = put("plain/temp/1")
     assert fs.glob(f"{bucket}/*/temp/*") == [path]
     put("hidden/temp/1", names=owner.key)
-    for pattern in "*/temp/*", "**/1", "p*/*/*":
+    for pattern in "*/temp/*", "**/1", "plain*/*/*":
         with pytest.warns(NamesWarning, match="pass names="):
             assert fs.glob(f"{bucket}/{pattern}") == [path]
     assert len(fs.glob(f"{bucket}/*/*/*")) == 2 and fs.glob(f"{bucket}/plain/*/*") == [path]
