@@ -501,6 +501,17 @@ static void list_side(void *arg, size_t index)
     sync_side_list(index == 0 ? &s->source : &s->target);
 }
 
+/* A side also lists what is never copied, such as links to folders. */
+static bool has_any_to_copy(const struct sync_side *side)
+{
+    for (size_t i = 0; i < side->count; i++) {
+        if (side->entries[i].file.regular) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A mistyped prefix and a disk that is not mounted both look empty. */
 static int check_source(const struct sync *s, struct err *err)
 {
@@ -508,7 +519,7 @@ static int check_source(const struct sync *s, struct err *err)
     const char *bucket = from->place->bucket;
     bool would_delete = s->o->delete &&s->target.count > 0;
 
-    if ((would_delete ? from->count > 0 : from->has_files) ||
+    if ((would_delete ? has_any_to_copy(from) : from->has_files) ||
         s->o->allow_empty ||
         (!would_delete && (bucket == NULL || from->root[0] == '\0'))) {
         return 0;

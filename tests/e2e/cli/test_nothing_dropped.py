@@ -2,6 +2,8 @@
 
 Method: the commands run against a real server, on sources that lead to each other, and with mistyped patterns.
 """
+import os
+
 import pytest
 
 from rig.s3 import refusing_proxy
@@ -67,3 +69,14 @@ def test_a_backslash_in_brackets_is_only_that(t):
     t.put("a\\b", "a/b")
     assert t.fails(0, "", "rm", "-r", t.url, "--exclude", "a[\\]b") == ""
     assert t.keys() == ["a\\b"]
+
+
+@pytest.mark.parametrize("entry", ["link to a folder", "excluded link", "pipe"])
+def test_a_source_without_files_is_empty(t, entry):
+    t.put("only")
+    if entry == "pipe":
+        os.mkfifo(t.dir / entry)
+    else:
+        (t.dir / entry).symlink_to(t.tmp)
+    t.fails(1, "--allow-empty", "sync", "--delete", "--exclude", "excluded*", t.dir, t.url)
+    assert t.keys() == ["only"]
