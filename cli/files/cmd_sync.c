@@ -383,8 +383,9 @@ static bool is_as_listed(const struct sync *s, const struct sync_side *now,
     return step == EXTRA_DELETE;
 }
 
-/* Copying may have taken hours, so the target is listed again. This removes
- * from the *@count @extras those that somebody has written meanwhile. */
+/* Comparing and copying may have taken hours, so the target is listed again.
+ * This removes from the *@count @extras those that somebody has written
+ * meanwhile. */
 static int spare_rewritten(const struct sync *s,
                            const struct sync_entry **extras, size_t *count,
                            struct err *err)
@@ -394,7 +395,7 @@ static int spare_rewritten(const struct sync *s,
         .c = s->c, .place = s->target.place, .listed = &listed};
     size_t kept = 0;
 
-    if (*count == 0 || s->c->outcome->copied == 0 || s->c->outcome->dry_run) {
+    if (*count == 0 || s->c->outcome->dry_run) {
         return 0;
     }
     now.root = mem_strdup(s->target.root);

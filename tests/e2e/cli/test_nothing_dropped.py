@@ -80,3 +80,18 @@ def test_a_source_without_files_is_empty(t, entry):
         (t.dir / entry).symlink_to(t.tmp)
     t.fails(1, "--allow-empty", "sync", "--delete", "--exclude", "excluded*", t.dir, t.url)
     assert t.keys() == ["only"]
+
+
+def test_delete_spares_what_is_written_while_it_only_compares(t, proxy):
+    t.write("p/same")
+    t.put("p/same", "p/old")
+    written = []
+
+    def write_once(body):
+        if b"<Key>p/old</Key>" in body and not written:
+            written.append(t.put("p/old", text="new"))
+        return body
+
+    t.fails(0, "has changed meanwhile", "sync", "--delete", "--checksum", t.dir, t.url,
+            "--endpoint", proxy(edits=write_once))
+    assert t.read("p/old") == b"new"
