@@ -674,9 +674,14 @@ bool cli_is_typed(void)
 
 bool cli_confirm(const char *question)
 {
-    char line[16];
+    char *line = NULL;
+    size_t size = 0;
+    bool yes;
 
     fprintf(stderr, "%s [y/N] ", question);
-    return fgets(line, sizeof line, stdin) != NULL &&
-           (line[0] == 'y' || line[0] == 'Y');
+    /* The whole line is read, lest its rest answer the next question. */
+    yes =
+        getline(&line, &size, stdin) > 0 && (line[0] == 'y' || line[0] == 'Y');
+    free(line);
+    return yes;
 }

@@ -3,11 +3,14 @@
 Method: the commands run against a real server, on sources that lead to each other, and with mistyped patterns.
 """
 import os
+import pty
+import subprocess
 
 import pytest
 
 from rig.s3 import refusing_proxy
 from rig.s3.site import Site
+from rig.server import GODWIT, environment
 
 proxy = refusing_proxy.proxy  # a fixture
 
@@ -95,3 +98,16 @@ def test_delete_spares_what_is_written_while_it_only_compares(t, proxy):
     t.fails(0, "has changed meanwhile", "sync", "--delete", "--checksum", t.dir, t.url,
             "--endpoint", proxy(edits=write_once))
     assert t.read("p/old") == b"new"
+
+
+def test_the_rest_of_a_long_answer_confirms_nothing(t):
+    t.put("a/1", "b/1")
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b"no thanks, not yet\nn\n")
+    access, secret = t.server.credentials
+    done = subprocess.run([GODWIT, "rm", "-r", f"{t.url}/a", f"{t.url}/b", "--endpoint", t.server.endpoint],
+                          stdin=terminal, stderr=terminal, timeout=60,
+                          env=environment(AWS_ACCESS_KEY_ID=access, AWS_SECRET_ACCESS_KEY=secret))
+    os.close(keyboard)
+    os.close(terminal)
+    assert (done.returncode, t.keys()) == (1, ["a/1", "b/1"])
