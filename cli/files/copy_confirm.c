@@ -220,7 +220,7 @@ static struct finding compare(const struct copy *c, const struct copy_pair *i,
 }
 
 /* A Godwit refuses what it cannot keep. It can only lack tags that the source's
- * store did not show. */
+ * store did not show, or that the source has got during the transfer. */
 static unsigned aspects_to_check(const struct copy *c, struct copy_sent sent)
 {
     bool is_upload = c->direction == COPY_UP;
@@ -228,9 +228,8 @@ static unsigned aspects_to_check(const struct copy *c, struct copy_sent sent)
     unsigned aspects = 0;
 
     if (c->target->kind == REMOTE_GODWIT) {
-        return c->o->move && !is_upload && !c->target->same_store && !has_tags
-                   ? COPY_TAGS
-                   : 0;
+        return c->o->move && !is_upload && !c->target->same_store ? COPY_TAGS
+                                                                  : 0;
     }
     if (c->o->move) {
         return COPY_MISSING | COPY_BYTES | COPY_METADATA | COPY_TAGS |

@@ -111,3 +111,14 @@ def test_the_rest_of_a_long_answer_confirms_nothing(t):
     os.close(keyboard)
     os.close(terminal)
     assert (done.returncode, t.keys()) == (1, ["a/1", "b/1"])
+
+
+def test_mv_keeps_a_source_whose_tags_change_during_the_copy(t, s3, proxy):
+    def tag(method, _):
+        if method == "PUT":
+            s3.put_object_tagging(Bucket=t.bucket, Key="a", Tagging={"TagSet": [{"Key": "k", "Value": "new"}]})
+
+    s3.put_object(Bucket=t.bucket, Key="a", Tagging="k=old")
+    move = "mv", f"{t.url}/a", f"{t.url}/b", "--to-endpoint", proxy(tag, name="Godwit")
+    t.fails(1, "lacks its tags", *move)
+    assert t.run(*move) == ["move b"]
