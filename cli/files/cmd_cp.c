@@ -427,15 +427,59 @@ static int check_words(const struct options *o, char *const *names, int count,
     return rc != 0 ? rc : check_names(names, (size_t)count - 1, err);
 }
 
+/* Returns @source as a folder if it is a prefix that lies below the @target, so
+ * that a copy may land in it. Returns NULL otherwise. The caller frees it. */
+static char *inner_prefix(const char *source, const char *target)
+{
+    char *inner = copy_as_folder(source), *outer = copy_as_folder(target);
+
+    if (!cli_is_remote(target) || !text_starts(inner, outer) ||
+        strcmp(inner, outer) == 0) {
+        free(inner);
+        inner = NULL;
+    }
+    free(outer);
+    return inner;
+}
+
 /* Copies each of the @count @names but the last. Returns the exit code. */
+static int copy_in_turn(struct options *o, char *const *names, int count)
+{
+    struct copy_command *c = &o->c;
+    const char *target = names[count - 1];
+    char **inner = mem_calloc((size_t)count, sizeof *inner);
+    bool *is_inner = mem_calloc((size_t)count, sizeof *is_inner);
+    struct err err = {{0}};
+    size_t found = 0;
+    int code = CLI_OK;
+
+    for (int i = 0; o->recursive && i + 1 < count; i++) {
+        inner[found] = inner_prefix(names[i], target);
+        is_inner[i] = inner[found] != NULL;
+        found += is_inner[i];
+    }
+    c->copy.pending = inner;
+    for (int i = 0; i + 1 < count; i++) {
+        int rc = copy_command_run(c, names[i], target, copy, o, &err);
+        if (rc != 0) {
+            code = outcome_failed(&c->outcome, rc, &err);
+        }
+        c->copy.pending += is_inner[i];
+    }
+    c->copy.pending = NULL;
+    names_free(inner, found);
+    free(is_inner);
+    return code;
+}
+
+/* Like copy_in_turn, with the steps that concern all sources together. */
 static int copy_each(struct options *o, char *const *names, int count)
 {
     struct copy_command *c = &o->c;
     struct move_links links = {.count = 0};
-    struct err err = {{0}};
     const char *slip =
         c->copy.where != NULL ? find_expr_slip(c->copy.where) : NULL;
-    int code = CLI_OK;
+    int code;
 
     if (slip != NULL) {
         outcome_warn(&c->outcome, "--where: %s", slip);
@@ -446,12 +490,7 @@ static int copy_each(struct options *o, char *const *names, int count)
             move_links_survey(&links, names[i], o->recursive, &c->filter);
         }
     }
-    for (int i = 0; i + 1 < count; i++) {
-        int rc = copy_command_run(c, names[i], names[count - 1], copy, o, &err);
-        if (rc != 0) {
-            code = outcome_failed(&c->outcome, rc, &err);
-        }
-    }
+    code = copy_in_turn(o, names, count);
     if (!move_links_finish(&links, &c->outcome) && code == CLI_OK) {
         code = CLI_FAILED;
     }

@@ -228,6 +228,7 @@ static int make_copy(struct copy *c, struct copy_pair *i, unsigned parallel,
         return refuse_spelling(i, "", err);
     }
     if ((rc = check_special(c, i, err)) != 0 ||
+        (rc = copy_check_pending(c, i, err)) != 0 ||
         (rc = copy_check_move(c, i, err)) != 0) {
         return rc;
     }

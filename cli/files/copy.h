@@ -39,6 +39,9 @@ struct copy_options {
     bool exact;   /* refuse a copy that might lose its key or its encryption */
     const struct filter *filter;
     struct move_links *links; /* of a move */
+    /* The prefixes below the target that are still to be copied, as in
+     * "s3://b/p/". NULL ends the list, which may itself be NULL. */
+    char *const *pending;
     uint64_t parallel;
     uint64_t part_bytes;
     uint64_t multipart_min;
@@ -138,6 +141,10 @@ bool copy_within_bucket(const struct copy *c);
  * would pass on to the other side. */
 int copy_check_apart(struct copy *c, const char *from, const char *to,
                      bool prefixes, struct err *err);
+/* Returns ERR_DENIED if the copy would replace an object of a pending source,
+ * or would be taken for one. */
+int copy_check_pending(const struct copy *c, const struct copy_pair *i,
+                       struct err *err);
 /* After copy_check_apart: returns ERR_DENIED if a link might pass the removal
  * of this source on to its copy. */
 int copy_check_move(const struct copy *c, const struct copy_pair *i,

@@ -1,12 +1,15 @@
 /* Refuses a move or a sync whose source and target are the same objects, or
- * replicas of each other. */
+ * replicas of each other, and a copy that would land in a source. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "cli/files/copy.h"
 #include "cli/files/copy_rule.h"
 #include "cli/frame/stores.h"
+#include "cli/transfer/filter.h"
 #include "cli/transfer/replication.h"
 
 #define REPLICATION_STATUS "x-amz-replication-status"
@@ -188,6 +191,70 @@ int copy_check_apart(struct copy *c, const char *from, const char *to,
                         : ": both addresses lead to one store, or to replicas");
     }
     return rc;
+}
+
+/* ---- copies that land in a source ---- */
+
+static bool is_in_pending(const struct copy *c, const char *key)
+{
+    char *name = mem_printf("s3://%s/%s", c->to.bucket, key);
+    bool found = false;
+
+    for (char *const *p = c->o->pending; *p != NULL && !found; p++) {
+        found = text_starts(name, *p) &&
+                filter_selects(c->o->filter, name + strlen(*p));
+    }
+    free(name);
+    return found;
+}
+
+/* Returns ERR_EXISTS if both stores serve one object by @key. Two addresses may
+ * lead to one store. */
+static int check_unshared(const struct copy *c, const char *key,
+                          struct err *err)
+{
+    struct s3_info here = {.size = 0}, there = {.size = 0};
+    int rc = s3_client_head_object(c->from.store->client, c->to.bucket, key,
+                                   &here, err);
+
+    if (rc == 0) {
+        rc = s3_client_head_object(c->to.store->client, c->to.bucket, key,
+                                   &there, err);
+    }
+    if (rc == 0 && here.time_ms == there.time_ms &&
+        strcmp(here.etag, there.etag) == 0) {
+        rc = ERR_EXISTS;
+    } else if (s3_trial_is_refusal(rc)) {
+        rc = 0;
+    }
+    s3_info_free(&here);
+    s3_info_free(&there);
+    return rc;
+}
+
+int copy_check_pending(const struct copy *c, const struct copy_pair *i,
+                       struct err *err)
+{
+    bool keeps_name = c->direction == COPY_ACROSS &&
+                      strcmp(c->from.bucket, c->to.bucket) == 0 &&
+                      strcmp(i->from, i->to) == 0;
+    int rc;
+
+    if (c->direction == COPY_DOWN || c->o->pending == NULL || keeps_name ||
+        !is_in_pending(c, i->to)) {
+        return 0;
+    }
+    rc = strcmp(c->from.store->endpoint, c->to.store->endpoint) == 0
+             ? ERR_EXISTS
+             : check_unshared(c, i->to, err);
+    if (rc == ERR_EXISTS) {
+        rc = err_set(err, ERR_DENIED,
+                     "the copy would overwrite another source object, or be "
+                     "taken for one; choose another target");
+    }
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s: not written", c->to.bucket,
+                              i->to)
+                   : 0;
 }
 
 /* ---- keys that a store takes for one ---- */

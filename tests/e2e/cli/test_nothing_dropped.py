@@ -122,3 +122,20 @@ def test_mv_keeps_a_source_whose_tags_change_during_the_copy(t, s3, proxy):
     move = "mv", f"{t.url}/a", f"{t.url}/b", "--to-endpoint", proxy(tag, name="Godwit")
     t.fails(1, "lacks its tags", *move)
     assert t.run(*move) == ["move b"]
+
+
+@pytest.mark.parametrize("command", ["cp", "mv"])
+def test_no_copy_is_written_into_a_later_source(t, command):
+    t.put("new/logs/old/f", "logs/old/f")
+    for _ in range(2):
+        t.fails(1, "another source", command, "-r", f"{t.url}/new/logs", f"{t.url}/logs/old", t.url)
+        assert (t.read("new/logs/old/f"), t.read("old/f")) == (b"new/logs/old/f", b"logs/old/f")
+
+
+def test_a_second_address_lets_no_copy_replace_a_source(t, proxy):
+    t.put("p/q/x", "p/q/q/x", "p/q/q/y", "r/x")
+    other = "--to-endpoint", proxy()
+    t.fails(1, "another source", "cp", "-r", f"{t.url}/p/q", f"{t.url}/p", *other)
+    assert (t.read("p/q/x"), t.read("p/x"), t.read("p/q/y")) == (b"p/q/x", b"p/q/x", b"p/q/q/y")
+    # A replica looks the same, and may restore each object under its own key.
+    t.run("cp", "-r", f"{t.url}/p", f"{t.url}/r", t.url, *other)
