@@ -66,7 +66,10 @@ static int get(const struct options *o, struct s3_client *c, struct s3_get *g,
     int rc;
 
     if (o->identity.count == 0) {
-        return s3_client_get_object(c, g, err);
+        rc = s3_client_get_object(c, g, err);
+        /* An empty object satisfies no range, but is only shorter than asked.
+         */
+        return rc == ERR_RANGE && o->offset == 0 ? 0 : rc;
     }
     g->arg = unseal_new(&o->identities, g->sink, g->arg);
     g->sink = to_unseal;

@@ -130,3 +130,9 @@ def test_ls_finds_its_way_to_a_home_folder(t, s3):
         t.fails(1, "AccessDenied", "ls", f"{t.url}/home/bob")
     finally:
         s3.delete_bucket_policy(Bucket=t.bucket)
+
+
+def test_cat_takes_the_first_bytes_of_an_empty_object(server, s3, bucket):
+    for key, body in ("empty", b""), ("full", b"abcdef"):
+        s3.put_object(Bucket=bucket, Key=key, Body=body)
+    assert server.cli("cat", "--length", "3", f"s3://{bucket}/empty", f"s3://{bucket}/full").stdout == b"abc"
