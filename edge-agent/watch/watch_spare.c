@@ -54,6 +54,9 @@ static int spare(const struct watch_tree *tree, bool below, const char *path,
         char *dir = realpath(watch_tree_dir(tree, i), NULL);
         const char *rest =
             dir != NULL && text_starts(file, dir) ? file + strlen(dir) : "";
+
+        rest -=
+            *rest != '\0' && dir[1] == '\0'; /* The root ends in its slash. */
         if ((dir != NULL && strcmp(dir, file) == 0) ||
             (*rest == '/' && strstr(rest, "/.") == NULL &&
              (below || (!is_folder && strchr(rest + 1, '/') == NULL)))) {

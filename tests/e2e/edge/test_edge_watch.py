@@ -3,13 +3,16 @@ lost, whoever still writes to them and whatever becomes of the folders.
 
 Method: a real agent, with writers as cameras and loggers have them."""
 import os
+import re
 import shutil
+import subprocess
 import time
 
 import pytest
 
 from rig import util
-from rig.edge.edge_agent import Agent, wait_for
+from rig.edge.edge_agent import EDGE, Agent, wait_for
+from rig.edge.edge_device import AGE
 from rig.edge.edge_updates import Owner
 from rig.util import MIB
 
@@ -255,6 +258,23 @@ def test_the_agent_does_not_take_its_own_files(make_agent, tmp_path):
     assert a.text().count("would upload and delete its own file") == 4
     a.flags[-1] = f"{tmp_path}/in/.token"
     a.start()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root for chroot")
+def test_the_root_folder_is_not_emptied(tmp_path):
+    """`--watch "$UNSET/"` asks for that. The agent runs in a root folder of its own."""
+    shutil.copy(EDGE, tmp_path / "edge")
+    libraries = subprocess.run(["ldd", EDGE], capture_output=True, text=True).stdout
+    if "san.so" in libraries:
+        pytest.skip("sanitizers need /proc")
+    for path in re.findall(r"(/\S+) \(", libraries):
+        os.makedirs(f"{tmp_path}{os.path.dirname(path)}", exist_ok=True)
+        shutil.copy(path, f"{tmp_path}{path}")
+    with subprocess.Popen(["chroot", tmp_path, "/edge", "run", "--data", "/data", "--recipient", AGE,
+                           "--watch", "/", "--watch-subfolders"], stderr=subprocess.PIPE, text=True) as agent:
+        last = next((line for line in agent.stderr if "own file" in line or "msg=ready" in line), "")
+        agent.kill()
+    assert "would upload and delete its own file /data/lock" in last
 
 
 def test_the_longest_names(make_agent, tmp_path):
