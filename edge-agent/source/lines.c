@@ -21,6 +21,7 @@
 #include "edge-agent/source/line_nesting.h"
 #include "fleet/readings_name.h"
 
+#define BLANKS " \t\r\n"
 #define WRAPPING_MAX 512 /* the time, and the names of members */
 
 _Static_assert(3 * LINES_TEXT_MAX + WRAPPING_MAX <= INTAKE_SMALL,
@@ -264,30 +265,72 @@ void lines_reject(struct lines *l, const char *why)
                      why);
 }
 
-/* Redacts the JSON in a line such as `12:00 app[7]: {"gps":5}`. The line as a
- * whole has passed as unreadable, so it stays as it is if this fails. */
-static void redact_ending(struct lines *l, struct buf *text)
+static bool begins_object(const char *p)
 {
-    const char *p = (const char *)text->data;
-    const char *json = memchr(p, '{', text->len);
-    struct buf kept = {0};
-    size_t before;
+    return *p == '{' && p[1 + strspn(p + 1, BLANKS)] == '"';
+}
 
-    while (json != NULL && json[1 + strspn(json + 1, " ")] != '"') {
-        json = memchr(json + 1, '{', text->len - (size_t)(json + 1 - p));
-    }
-    before = json != NULL ? (size_t)(json - p) : 0;
-    if (before == 0 || p[text->len - 1] != '}') {
+/* Returns where the object begins that ends at @end, or 0. It reads backwards,
+ * because the text before the object may have any quotes and braces. */
+static size_t find_last_object(const char *p, size_t end)
+{
+    bool in_string = false;
+    size_t depth = 0, at = end;
+
+    do {
+        size_t run = --at;
+
+        while (p[at] == '"' && run > 0 && p[run - 1] == '\\') {
+            run--;
+        }
+        in_string ^= p[at] == '"' && (at - run) % 2 == 0;
+        depth += !in_string && p[at] == '}';
+        depth -= !in_string && p[at] == '{';
+    } while (at > 0 && depth > 0);
+    return at;
+}
+
+/* The line as a whole has passed as unreadable, so it stays as it is if this
+ * fails. */
+static void redact_from(struct lines *l, struct buf *text, size_t start)
+{
+    const char *json = (const char *)text->data + start;
+    struct buf kept = {0};
+
+    if (start == 0 || !begins_object(json)) {
         return;
     }
-    buf_append(&kept, p, before);
-    if (intake_redact_text(l->o.intake, l->folder, json, text->len - before,
+    buf_append(&kept, text->data, start);
+    if (intake_redact_text(l->o.intake, l->folder, json, text->len - start,
                            true, &kept) == 0) {
         buf_wipe(text);
         *text = kept;
     } else {
         buf_wipe(&kept);
     }
+}
+
+/* Redacts the JSON that ends a line such as `12:00 app[7]: {"gps":5}`: the last
+ * object, and those before it if no text stands between them. */
+static void redact_ending(struct lines *l, struct buf *text)
+{
+    const char *p = (const char *)text->data;
+    size_t end = text->len, first = 0, last;
+
+    while (end > 0 && strchr(BLANKS, p[end - 1]) != NULL) {
+        end--;
+    }
+    if (end == 0 || p[end - 1] != '}') {
+        return;
+    }
+    last = find_last_object(p, end);
+    while (first < end && !begins_object(p + first)) {
+        first++;
+    }
+    if (last > first) {
+        redact_from(l, text, last);
+    }
+    redact_from(l, text, first);
 }
 
 /* Nobody can tell what the piece of a split line or of an indented value

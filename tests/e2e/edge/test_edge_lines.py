@@ -457,6 +457,16 @@ def test_lines_are_redacted_one_by_one(make_device, tmp_path):
     assert (status["rejected_objects"], status["unredacted_objects"]) == (5, 1)
 
 
+def test_the_object_that_ends_a_line_is_redacted_whatever_precedes_it(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    d = make_device("--tail", f"f={log}")
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})
+    lines = ['app: {@"n":1} ', 'app: {"a":1} body {@"n":{"s":"}"}}', 'app: {@"n":1} {@"n":2}',
+             'app: {"torn":"x app: {@"n":"\\"{\\\\"}', 'app: {@"n":1} {}', 'app: main() {}', 'app: x"} }']
+    append(log, "".join(line.replace("@", '"gps":5,') + "\n" for line in lines))
+    assert wait_for(d, "f", len(lines)) == [{"line": line.replace("@", "")} for line in lines]
+
+
 def test_indented_json_carries_no_value_past_redaction(make_device, tmp_path):
     log, report = tmp_path / "app.log", tmp_path / "report"
     document = json.dumps({"gps": [52.52, "north", {"lat": 13.41}, 13.42]}, indent=2) + "\n"
