@@ -30,6 +30,7 @@ struct search {
     struct log_file first;
     uint64_t second_ns;
     bool met_copy, met_inode, doubts;
+    bool has_parted; /* The live file only looks as if it had the place. */
 };
 
 /* ---- facts ---- */
@@ -141,7 +142,8 @@ static struct trail_match read_content(const struct search *s,
     }
     if (f->gzip == NULL ||
         (!is->old && (!is->reading || follows_cut || !is->named))) {
-        is->has_place = tail_place_is_in(&s->place, f);
+        is->has_place = !(s->has_parted && f->inode == s->next->inode) &&
+                        tail_place_is_in(&s->place, f);
     }
     follows_cut &= is->has_place && !is->at_start;
     if (has_log_name && !is->old && (s->with_marks || follows_cut)) {
@@ -175,6 +177,22 @@ static void note_alike(struct search *s, const struct log_file *f)
         s->first.born_ns >= s->named_ns && s->second_ns >= s->first.named_ns;
 }
 
+/* A log that begins again may repeat the bytes before the place, such as its
+ * heading. Returns true if @f has other lines after them than the log.
+ */
+static bool goes_on_differently(const struct search *s,
+                                const struct log_file *f)
+{
+    struct tail_place end = {.offset = f->size};
+
+    return f->size > s->place.offset &&
+           !old_files_have(&s->tail->old, f, OLD_BY_CONTENT) &&
+           tail_place_is_in(&s->place, s->next) &&
+           tail_place_is_in(&s->place, f) &&
+           tail_place_read_check(f, end.offset, &end.check) &&
+           !tail_place_is_in(&end, s->next);
+}
+
 /* Gathers the facts of the log that only its other files show. */
 static void survey(void *arg, struct candidate *c)
 {
@@ -193,6 +211,8 @@ static void survey(void *arg, struct candidate *c)
         note_alike(s, &c->file);
     }
     s->met_inode |= is_same;
+    s->has_parted |= !is.reading && is.named && is.later && !is.unreadable &&
+                     goes_on_differently(s, &c->file);
     s->log.vanished &= !is_copy && !(has_log_name && is.same_inode);
     s->log.usual_name |= is.named && c->file.changed_ns >= t->at.changed_ns;
     if (!s->log.rotated && !is.named && is.follows && is.in_gap) {

@@ -225,6 +225,24 @@ def test_each_line_arrives_once_when_the_clock_goes_back(make_device, tmp_path, 
     assert wait_for(d, "app", 6) == wanted
 
 
+@pytest.mark.parametrize("is_rotated", [True, False])
+def test_a_log_that_begins_again_with_its_heading_hides_no_rotated_lines(make_device, tmp_path, is_rotated):
+    log = tmp_path / "app.log"
+    append(log, "heading\n")
+    os.utime(log, (1, 1))
+    d = make_device("--tail", f"app={log}")
+    wait_for(d, "app", 1)
+    d.stop()
+    append(log, "one\n")
+    shutil.copy(log, f"{log}.1")
+    if is_rotated:
+        log.write_text("heading\n")
+    append(log, "two\n")
+    d.start()
+    util.eventually(lambda: {"line": "two"} in stored(d, "app"), timeout=120, every=0.1)
+    assert [line["line"] for line in stored(d, "app")] == ["heading", "one", *["heading"] * is_rotated, "two"]
+
+
 def test_holes_are_not_sent(make_device, tmp_path):
     log = tmp_path / "app.log"
     wanted = [{"line": "x" * 10000}] * 10
