@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -250,6 +251,8 @@ void program_free(struct program *p)
                  "a command has not ended after SIGTERM; anything that it "
                  "still prints is lost",
                  "name", p->name, NULL);
+        CHECK(p->pid > 0);
+        kill(-p->pid, SIGKILL); /* SIGTERM has ended its guard. */
     }
     line_stream_close(&p->output);
     loop_timer_clear(&p->timer);

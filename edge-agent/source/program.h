@@ -32,7 +32,8 @@ struct program *program_new(struct loop *loop, struct lines *lines,
 struct line_stream *program_output(struct program *p);
 /* Sends SIGTERM to the command. The caller then drains its output. */
 void program_stop(struct program *p);
-/* Call after program_stop. Takes the output so far. Accepts NULL. */
+/* Call after program_stop. Takes the output so far, and kills a command that
+ * still has it open. Accepts NULL. */
 void program_free(struct program *p);
 /* Returns why the last run failed, or NULL. A command that should run for ever
  * has recovered once it has written a line, or has run for

@@ -429,13 +429,14 @@ def test_a_run_gives_its_lines_before_it_ends(make_device, tmp_path):
     assert stored(d, "open") == [{"a": [1]}]
 
 
-def test_a_killed_agent_leaves_no_command_behind(make_device, tmp_path):
+@pytest.mark.parametrize("end", ["kill", "stop"])
+def test_an_agent_leaves_no_command_behind(make_device, tmp_path, end):
     os.mkfifo(tmp_path / "held")
     held = os.open(tmp_path / "held", os.O_RDONLY | os.O_NONBLOCK)
-    d = make_device("--command", f"c=exec 3>{tmp_path}/held; sleep 600 & echo up; wait")
+    d = make_device("--command", f"c=trap '' TERM; exec 3>{tmp_path}/held; sleep 90 & echo up; wait")
     wait_for(d, "c", 1)
-    d.kill()
-    assert select.select([held], [], [], 60)[0], "a process still holds the pipe"
+    getattr(d, end)()
+    assert select.select([held], [], [], 30)[0], "a process still holds the pipe"
     os.close(held)
 
 
