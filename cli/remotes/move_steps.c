@@ -13,6 +13,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/result.h"
 #include "cli/frame/summary.h"
+#include "cli/frame/warnings.h"
 #include "cli/remotes/move_compare.h"
 #include "cli/remotes/move_godwit.h"
 #include "cli/remotes/move_left_out.h"
@@ -158,6 +159,48 @@ static int begin_last_pass(struct run *r, const char *bucket, struct err *err)
     return rc == 0 || r->o->force ? request(r, bucket, err) : rc;
 }
 
+/* A server that cannot record a migration names no bucket as ended. */
+static int read_moves_with_ended(struct run *r, struct err *err)
+{
+    int rc = answer_ask(r->client, "GET", "/-/moves",
+                        STRINGS("migration", r->remote), &r->before, err);
+
+    return rc == ERR_PRECONDITION ? read_moves(r, &r->before, err) : rc;
+}
+
+static bool has_ended(const struct run *r, const char *bucket)
+{
+    const struct json_node *name =
+        json_first(json_at(r->before.root, "migration"), "ended");
+
+    while (name != NULL && !answer_is(name, "", bucket)) {
+        name = name->next;
+    }
+    return name != NULL;
+}
+
+/* A start of all buckets is repeated during a migration to add the new ones. It
+ * must not undo what was done here to a bucket that is finished. */
+static int check_ended(const struct run *r, const char *bucket, struct err *err)
+{
+    if (!has_ended(r, bucket)) {
+        return 0;
+    }
+    if (r->all &&
+        answer_find(r->before.root, "moves", "remote", r->remote) != NULL) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "skipped, because it was moved in before; to copy its "
+            "settings and objects again, run godwit move start %s %s",
+            r->remote, bucket);
+    }
+    warnings_print(
+        "%s: the bucket was moved in before, so this move can bring back the "
+        "settings and objects that were removed here since",
+        bucket);
+    return 0;
+}
+
 /* Only --force copies the settings again, so that later changes here stay. */
 static int begin_start(struct run *r, const char *bucket, struct err *err)
 {
@@ -165,8 +208,11 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
     const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
     char kept[MOVE_PROBLEMS_SIZE] = "";
     bool is_new = find_move(&r->before, bucket) == NULL;
-    int rc = is_new || r->o->force ? move_bucket(&b, err) : 0;
+    int rc = check_ended(r, bucket, err);
 
+    if (rc == 0 && (is_new || r->o->force)) {
+        rc = move_bucket(&b, err);
+    }
     if (rc != 0 && strstr(err->text, S3_OTHER_REGION) != NULL) {
         return err_wrap(err, rc,
                         "skipped; move it through a remote for its region");
@@ -638,7 +684,8 @@ static int run_action(struct run *r, const struct action *a,
                       char *const *buckets, int count, struct err *err)
 {
     struct buf names = {0};
-    int rc = read_moves(r, &r->before, err);
+    int rc = a->begin == begin_start ? read_moves_with_ended(r, err)
+                                     : read_moves(r, &r->before, err);
 
     r->all = count == 0;
     for (int i = 0; i < count; i++) {

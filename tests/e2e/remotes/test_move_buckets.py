@@ -2,6 +2,7 @@
 
 Method: relays give a second Godwit the habits of other stores.
 """
+import json
 import time
 
 import pytest
@@ -107,3 +108,25 @@ def test_a_date_of_rclone_that_moves_late_does_not_make_another_bucket(server, m
         assert "delete here what was deleted there" in state["pass"]["trouble"]
         move.s3.delete_object(Bucket="inbox", Key="only")
         move("cutover", "--frozen")
+
+
+def test_a_further_start_of_all_buckets_leaves_an_ended_one_alone(make_server, tmp):
+    old = make_server()
+    move = Move(make_server(), old.endpoint, old.credentials, tmp)
+    for name in "photos", "slow":
+        old.raw().request("PUT", name)
+    old.client().put_object(Bucket="photos", Key="a")
+    old.client().put_bucket_policy(Bucket="photos", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::photos/*"}]}))
+    move.new.cli("move", "start", "old")
+    move.wait(lambda s: s["state"] == "ready")
+    move("switch")
+    move("end")
+    move.s3.delete_bucket_policy(Bucket="photos")
+
+    old.raw().request("PUT", "later")
+    done = move.new.cli("move", "start", "old", check=False, text=True)
+    assert move.new.raw().request("GET", path="/photos", query={"policy": ""}).status == 404
+    assert done.returncode == 1 and "photos: skipped" in done.stderr and "later: started" in done.stdout
+    assert move.state() is None
+    assert "photos: the bucket was moved in before" in move("start") and move.state() is not None
