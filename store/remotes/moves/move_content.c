@@ -165,6 +165,17 @@ static bool matches_etag(const struct meta_object *o, const struct range *runs,
     return text_ieq(etag, o->etag);
 }
 
+/* Returns true if the ETag of @o is that of parts, but @o was copied whole. Its
+ * bytes may then be those of the ETag, although matches_etag cannot see it. */
+static bool has_unknown_parts(const struct meta_object *o)
+{
+    const char *dash = strrchr(o->etag, '-');
+    uint64_t parts;
+
+    return o->parts == 0 && dash == o->etag + 2 * MD5_BYTES &&
+           text_u64(dash + 1, &parts);
+}
+
 /* ---- replacing ---- */
 
 struct repair {
@@ -224,6 +235,11 @@ int move_content_repair(const struct move_key *k, const struct move_pair *pair,
     struct range *runs = mem_calloc(run_count(o), sizeof *runs);
     int rc = move_locate(k, pair->there, there, &r.source, err);
 
+    if (rc == 0 && has_unknown_parts(o)) {
+        rc = err_set(err, ERR_MISMATCH,
+                     "the old store does not tell the sizes of its parts, so "
+                     "its ETag does not show which bytes are right");
+    }
     if (rc == 0) {
         rc = hash_runs(k, pair, o, runs, err);
     }

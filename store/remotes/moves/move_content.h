@@ -20,9 +20,10 @@ int move_content_compare(const struct move_key *k, const struct move_pair *pair,
  * copies that clients have made of it keep their bytes.
  *
  * The ETag decides between the two stores where it can. Bytes that match it
- * are never replaced (ERR_MISMATCH), and those of a locked version only by
- * bytes that match it (ERR_RETAINED). Returns ERR_PRECONDITION if the version
- * has changed or is gone. */
+ * are never replaced, nor are those whose ETag is of unknown parts
+ * (ERR_MISMATCH). Those of a locked version are replaced only by bytes that
+ * match it (ERR_RETAINED). Returns ERR_PRECONDITION if the version has changed
+ * or is gone. */
 int move_content_repair(const struct move_key *k, const struct move_pair *pair,
                         const struct move_version *there,
                         const struct meta_object *o, struct err *err);

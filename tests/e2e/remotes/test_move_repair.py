@@ -87,6 +87,15 @@ def test_good_bytes_and_locked_ones_stay(old, move):
     assert read(move, "held") == GOOD
 
 
+def test_bytes_stay_if_the_parts_of_their_etag_are_not_known(old, move):
+    rotten = put(old, "rotten", parts=3)
+    old.before = lambda method, key, query: "partNumber" in query and 501
+    fetch_damaged(move, [])
+    rotten.body = BAD
+    assert "does not tell the sizes" in move("prove", "--bytes", ok=False)
+    assert read(move, "rotten") == GOOD
+
+
 def test_what_is_deleted_while_it_is_fetched_again_stays_deleted(old, move):
     v = put(old, "a", parts=3)
     fetch_damaged(move, [v])
