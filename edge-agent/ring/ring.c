@@ -440,7 +440,6 @@ int ring_sync(struct ring *r, struct err *err)
 
 /* ---- reading ---- */
 
-/* Returns @code, after giving up the object if that says that it is damaged. */
 int ring_give_up(struct ring *r, uint64_t id, struct err *err)
 {
     struct ring_chunk *c = NULL;
@@ -451,19 +450,40 @@ int ring_give_up(struct ring *r, uint64_t id, struct err *err)
     return ring_remove(r, id, err);
 }
 
-/* Takes the outcome of reading @id. A success ends the doubt about it. */
-static int checked(struct ring *r, struct ring_chunk *c, uint64_t id, int code)
+/* An error is no sign of damage if the whole disk has failed, or if the agent
+ * may not open the file. */
+static bool is_bad_block(struct ring *r, const char *name)
+{
+    int file = -1;
+
+    if (r->options.look_only ||
+        r->disk.open(r->data, name, RING_READ, &file, NULL) != 0) {
+        return false;
+    }
+    r->disk.files.close(r->data, file);
+    r->manifest_dirty = true;
+    return ring_manifest_save(r, NULL) == 0;
+}
+
+/* Takes the outcome of reading @id, and returns it. The object is given up:
+ *
+ *     ERR_CORRUPT  at once if its file is gone, or else after the patience
+ *     ERR_IO       after the patience, if a bad block is the cause
+ */
+static int checked(struct ring *r, const struct ring_chunk *c, uint64_t id,
+                   int code)
 {
     bool is_file =
         (c->table->slots[id % RING_SLOTS].flags & RING_FLAG_FILE) != 0;
     const struct ring_name name =
         is_file ? ring_object_name(id) : ring_index_name(c->head.number);
 
-    if (code == 0 && c->failing_id == id) {
-        c->failing_id = 0;
+    if (code == 0) {
+        ring_forget_failure(r, id);
     }
-    if (code == ERR_CORRUPT &&
-        (!ring_file_uncache(r, name.text) || ring_keeps_failing(r, c, id))) {
+    if ((code == ERR_CORRUPT || code == ERR_IO) &&
+        (!ring_file_uncache(r, name.text) || ring_keeps_failing(r, id)) &&
+        (code == ERR_CORRUPT || is_bad_block(r, name.text))) {
         (void)ring_give_up(r, id, NULL);
     }
     return code;

@@ -209,7 +209,7 @@ void ring_observe(struct ring *r,
 /* ---- reading ----
  * ERR_NOT_FOUND: the object is not held. ERR_CORRUPT: it seems damaged; if its
  * file is gone or the patience is over, it has now been counted and removed.
- * ERR_IO. */
+ * ERR_IO: likewise after the patience, if the rest of the disk works. */
 
 int ring_entry(struct ring *r, uint64_t id, struct ring_entry *out,
                struct err *err);

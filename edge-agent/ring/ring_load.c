@@ -35,13 +35,35 @@ void ring_count_damage(struct ring *r, uint64_t chunk, uint64_t objects)
              "count", DECIMAL(objects), NULL);
 }
 
-bool ring_keeps_failing(struct ring *r, struct ring_chunk *c, uint64_t id)
+void ring_forget_failure(struct ring *r, uint64_t id)
 {
-    if (c->failing_id != id) {
-        c->failing_id = id;
-        c->failing_ms = clock_elapsed_ms();
+    for (size_t i = 0; i < RING_FAILURES_MAX; i++) {
+        if (r->failures[i].id == id) {
+            r->failures[i].id = 0;
+        }
     }
-    return clock_elapsed_ms() - c->failing_ms >= r->options.patience_ms;
+}
+
+bool ring_keeps_failing(struct ring *r, uint64_t id)
+{
+    uint64_t now_ms = clock_elapsed_ms(), patience_ms = r->options.patience_ms;
+    struct ring_failure *place = NULL;
+
+    for (size_t i = 0; i < RING_FAILURES_MAX; i++) {
+        struct ring_failure *f = &r->failures[i];
+        if (f->id == id) {
+            f->id = now_ms - f->since_ms < patience_ms ? id : 0;
+            return f->id == 0;
+        }
+        /* What nobody has read again may have been evicted. */
+        if (f->id == 0 || now_ms - f->since_ms > 2 * patience_ms) {
+            place = f;
+        }
+    }
+    if (place != NULL) {
+        *place = (struct ring_failure){id, now_ms};
+    }
+    return patience_ms == 0;
 }
 
 /* ---- tables ---- */
@@ -296,6 +318,8 @@ static int read_table(struct ring *r, struct ring_chunk *c, struct scan *scan,
 int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
 {
     const struct ring_name name = ring_index_name(c->head.number);
+    /* The last slot stays empty, so its id can stand for the index. */
+    uint64_t index_id = c->head.number * RING_SLOTS + RING_OBJECTS_MAX;
     struct scan scan;
     uint64_t lost = 0;
     int code;
@@ -314,12 +338,12 @@ int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
     if (code != 0) {
         return code;
     }
-    if (scan.unread > 0 && !ring_keeps_failing(r, c, RING_INDEX_ID)) {
+    if (scan.unread > 0 && !ring_keeps_failing(r, index_id)) {
         ring_table_free(c);
         return err_set(err, ERR_IO, "a part of ring/%s cannot be read",
                        name.text);
     }
-    c->failing_id = c->failing_id == RING_INDEX_ID ? 0 : c->failing_id;
+    ring_forget_failure(r, index_id);
     c->unknown = false;
     if (lost > 0) {
         ring_count_damage(r, c->head.number, lost);

@@ -48,15 +48,17 @@ struct ring_table {
     struct buf round;   /* records that are not written yet */
 };
 
-#define RING_INDEX_ID 1 /* no object has it */
+/* An object or an index that could not be read, and since when. */
+struct ring_failure {
+    uint64_t id; /* 0: the place is free */
+    uint64_t since_ms;
+};
+#define RING_FAILURES_MAX 64 /* The patience with others begins later. */
 
 struct ring_chunk {
     struct ring_head head;
     struct ring_table *table; /* NULL: it is not loaded */
     bool unknown; /* the start could not read it, so the head tells nothing */
-    /* The object that could not be read last, or RING_INDEX_ID; and since when.
-     */
-    uint64_t failing_id, failing_ms;
 };
 
 struct ring_space {
@@ -97,6 +99,7 @@ struct ring {
     uint64_t headroom_bytes, largest_bytes;
     uint64_t tick_ms;
     struct ring_counters counters;
+    struct ring_failure failures[RING_FAILURES_MAX];
     uint64_t found_damaged; /* since the start */
     struct buf arrived;     /* ids that the observer is yet to be told */
     void (*observer)(void *arg, const struct ring_entry *entry);
@@ -166,9 +169,10 @@ void ring_table_free(struct ring_chunk *c);
 void ring_table_note(struct ring_table *t, const struct ring_record *record,
                      size_t at, size_t len);
 void ring_count_damage(struct ring *r, uint64_t chunk, uint64_t objects);
-/* Notes that @id of @c cannot be read. Returns true if that has lasted for the
- * options' patience. */
-bool ring_keeps_failing(struct ring *r, struct ring_chunk *c, uint64_t id);
+/* Notes that @id cannot be read. Returns true, and forgets it, if that has
+ * lasted for the options' patience. */
+bool ring_keeps_failing(struct ring *r, uint64_t id);
+void ring_forget_failure(struct ring *r, uint64_t id);
 /* Makes the next reads of a file reach the disk. Returns false if it is gone.
  */
 bool ring_file_uncache(struct ring *r, const char *name);

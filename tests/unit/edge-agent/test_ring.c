@@ -626,10 +626,14 @@ static void a_flipped_bit_costs_at_most_one_object_which_is_counted(
 
 /* The block of the index that holds the first record. */
 static bool block_is_bad;
+static bool files_are_bad; /* those of large objects */
 
 static int failing_read(void *data, int file, uint64_t at, void *p, size_t len,
                         struct err *err)
 {
+    if (files_are_bad && file != memory_name(&disk, index_name().text)->now) {
+        return err_set(err, ERR_IO, "bad block");
+    }
     if (block_is_bad && file == memory_name(&disk, index_name().text)->now &&
         at <= RING_HEADS_BYTES && at + len > RING_HEADS_BYTES) {
         return err_set(err, ERR_IO, "bad block");
@@ -695,6 +699,52 @@ static void a_wrong_checksum_costs_an_object_only_if_it_stays(void **state)
                      ERR_CORRUPT);
     assert_int_equal(ring_counters(ring).damaged_objects, 1);
     buf_free(&text);
+}
+
+/* Reads two objects of one chunk, and returns the count of damaged ones. */
+static uint64_t read_both_after(int64_t ms)
+{
+    uptime_ms += ms;
+    assert_true(state_of(0) == ABSENT && state_of(1) == ABSENT);
+    return ring_counters(ring).damaged_objects;
+}
+
+static void start_with_two_large_objects(void)
+{
+    block_is_bad = files_are_bad = false;
+    begin(MIB);
+    store(2, LARGE);
+    ring_close(ring);
+    start_patiently();
+    assert_int_equal(state_of(0), RING_KEPT);
+}
+
+static void damaged_neighbours_each_have_their_own_patience(void **state)
+{
+    (void)state;
+    start_with_two_large_objects();
+    for (size_t n = 0; n < 2; n++) {
+        struct buf *file =
+            memory_bytes(&disk, ring_object_name(objects[n].id).text);
+
+        file->data[file->len - 20] ^= 1;
+    }
+    assert_int_equal(read_both_after(0), 0);
+    assert_int_equal(read_both_after(PATIENCE_MS - 1), 0);
+    assert_int_equal(read_both_after(1), 2);
+}
+
+static void an_unreadable_object_goes_only_from_a_disk_that_works(void **state)
+{
+    (void)state;
+    start_with_two_large_objects();
+    files_are_bad = disk.read_only = true;
+    assert_int_equal(read_both_after(0), 0);
+    assert_int_equal(read_both_after(PATIENCE_MS), 0);
+    disk.read_only = false;
+    assert_int_equal(read_both_after(0), 0);
+    assert_int_equal(read_both_after(PATIENCE_MS), 2);
+    files_are_bad = false;
 }
 
 static void large_objects_survive_a_lost_index_and_manifest(void **state)
@@ -772,6 +822,8 @@ int main(void)
             a_flipped_bit_costs_at_most_one_object_which_is_counted),
         cmocka_unit_test(an_unreadable_index_is_set_aside_and_read_again),
         cmocka_unit_test(a_wrong_checksum_costs_an_object_only_if_it_stays),
+        cmocka_unit_test(damaged_neighbours_each_have_their_own_patience),
+        cmocka_unit_test(an_unreadable_object_goes_only_from_a_disk_that_works),
         cmocka_unit_test(large_objects_survive_a_lost_index_and_manifest),
         cmocka_unit_test(recording_goes_on_after_somebody_deletes_all_files),
         cmocka_unit_test(the_format_is_that_of_the_golden_file),
