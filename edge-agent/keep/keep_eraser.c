@@ -178,9 +178,8 @@ static int examine(struct keep_eraser *e, uint64_t id, struct err *err)
         if (code == 0 && e->removed == before) {
             code = remove_if_due_by_other_key(e, o, err);
         }
-    } else if (code == ERR_CORRUPT || code == ERR_NOT_FOUND) {
-        /* Nothing shows that the erasure spares it. */
-        code = ring_give_up(e->keep->ring, id, err);
+    } else if (ring_entry(e->keep->ring, id, &o.entry, NULL) == ERR_NOT_FOUND) {
+        code = 0; /* Only the ring decides that it will never be readable. */
     }
     buf_free(&text);
     return code;

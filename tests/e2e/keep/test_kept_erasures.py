@@ -281,6 +281,21 @@ def test_erasures_that_cannot_be_read_come_from_their_copy(store, make_device, t
         assert ("erasures_damaged" in d.status()) == damaged
 
 
+def test_a_misread_costs_no_clip_that_the_erasure_spares(store, make_device, tmp_path):
+    card = FailingCard(tmp_path)
+    with mock.patch.dict(os.environ, card.env()):
+        d = keep(make_device())
+    clips = record(d, "cam/crash", 200000)
+    card.fail("garbled", "/0$", next(pathlib.Path(d.data).glob("ring/[0-9]*/0")).stat().st_size - 20, 1)
+    number = erase(store, key=d.key("cam/other"))
+    eventually(lambda: "could not remove" in d.text() or gap(d, number) is None)
+    assert d.status()["kept_objects"] == 1 and gap(d, number) == "unconfirmed"
+    d.stop()
+    d.start()
+    await_gap(d, number)
+    assert fetch_all(d) == set(clips)
+
+
 def test_damaged_erasures_are_reported_until_their_file_is_removed(store, make_device):
     def advice():
         return finding(store, "device-erasures-damaged")
