@@ -503,20 +503,24 @@ static struct keep_request *find_overlapping(struct keep *k,
 
 /* Returns how much of the period lies ahead, and may fall into the next boot.
  * It is rounded up to seconds, so that a repeated trigger changes nothing. */
-static int64_t rest_of(struct timebase *times, const struct stamp *period)
+static int64_t rest_of(struct timebase *times, const struct trigger *t,
+                       const struct stamp *period)
 {
     const struct stamp now = timebase_now(times);
+    /* An event from before this boot can have a period that still lasts. */
+    int64_t rest_ms =
+        timebase_same_boot(times, now.epoch, period->epoch)
+            ? period->end_ms - now.end_ms
+            : (int64_t)(t->until_ms + t->after_ms - clock_real_ms());
 
-    return timebase_same_boot(times, now.epoch, period->epoch) &&
-                   period->end_ms > now.end_ms
-               ? (period->end_ms - now.end_ms + 999) / 1000 * 1000
-               : 0;
+    return rest_ms > 0 ? (rest_ms + 999) / 1000 * 1000 : 0;
 }
 
-static int extend(struct keep_request *r, const struct stamp *period,
-                  const char *reason, struct err *err)
+static int extend(struct keep_request *r, const struct trigger *t,
+                  const struct stamp *period, struct err *err)
 {
-    int64_t rest_ms = rest_of(ring_timebase(r->keep->ring), period);
+    int64_t rest_ms = rest_of(ring_timebase(r->keep->ring), t, period);
+    const char *reason = t->reason;
     bool must_save = keep_is_closed(r) || r->keep->save_failed;
 
     must_save |= trigger_add_reason(r->reason, reason);
@@ -539,6 +543,9 @@ static int extend(struct keep_request *r, const struct stamp *period,
     }
     if (period->end_ms > r->period.end_ms) {
         r->period.end_ms = period->end_ms;
+    }
+    if (rest_ms > 0 && r->sequel.epoch != 0) { /* Its sequel has begun. */
+        rest_ms += (int64_t)r->fired_ms;
     }
     if (rest_ms > r->sequel.end_ms) {
         r->sequel.end_ms = rest_ms;
@@ -619,7 +626,7 @@ static struct keep_request *add_trigger(struct keep *k, const struct trigger *t,
     memcpy(r->reason, t->reason, sizeof t->reason);
     r->period = *period;
     r->lease_ms = period->end_ms;
-    r->sequel.end_ms = rest_of(ring_timebase(k->ring), period);
+    r->sequel.end_ms = rest_of(ring_timebase(k->ring), t, period);
     keep_survey_recall(r);
     return r;
 }
@@ -661,7 +668,7 @@ int keep_trigger(struct keep *k, const struct trigger *given,
     k->triggers++;
     r = find_overlapping(k, &t, &period);
     if (r != NULL) {
-        code = extend(r, &period, t.reason, err);
+        code = extend(r, &t, &period, err);
     } else if ((r = add_trigger(k, &t, &period)) != NULL) {
         code = protect(k, err);
     } else {

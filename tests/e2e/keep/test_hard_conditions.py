@@ -41,6 +41,21 @@ def test_a_boot_that_learns_the_time_is_dated_and_an_earlier_one_is_named(make_d
     assert d.read("cam/a000")[1]["Metadata"]["godwit-recorded"] == "unknown"
 
 
+def test_a_trigger_for_an_event_of_no_time_in_this_boot_lasts_until_its_end(make_device, tmp_path, no_link):
+    d = keep(make_device())
+    restart(d, no_link, new_boot(tmp_path, "second", -86400))
+    boot = new_boot(tmp_path, "second", 0)  # In this boot, the clock has never shown the event's time.
+    restart(d, wrapper=boot)
+    trigger(d, f"time={int(time.time()) - 600}&after=1h")
+    clips = record(d, "cam/a", 10) | record(d, "cam/b", 10)
+    d.flush()
+    assert d.status()["triggers_open"] == 1
+    restart(d, wrapper=boot)
+    clips |= record(d, "cam/c", 10)
+    d.flush()
+    d.proper(clips)
+
+
 def test_a_metered_link_carries_only_what_is_urgent(make_device, tmp_path):
     (tmp_path / "metered").write_text("yes")
     d = keep(make_device(), metered={"file": str(tmp_path / "metered"), "priority": 7})
