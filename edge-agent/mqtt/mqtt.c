@@ -92,7 +92,7 @@ struct mqtt {
     size_t untried; /* of those, in this attempt */
     bool heard;     /* since the last ping */
     struct buf in, out;
-    uint32_t skip;             /* bytes of a message that is too long */
+    uint32_t skip;             /* bytes of a message that is not taken */
     struct list_node kept;     /* as they came */
     uint64_t seen[SEEN_SLOTS]; /* marks of messages last taken */
     size_t seen_at;
@@ -469,12 +469,8 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
     struct kept *k;
     int code;
 
-    if (mqtt_session_unwanted(&m->session, p->topic, p->topic_len)) {
-        acknowledge(m, p->id);
-        return;
-    }
-    if (p->retained || (p->repeated && was_taken(m, mark))) {
-        m->repeats += p->repeated;
+    if (p->repeated && was_taken(m, mark)) {
+        m->repeats++;
         acknowledge(m, p->id);
         return;
     }
@@ -594,6 +590,11 @@ static bool take(struct mqtt *m)
             take_answer(m, &p);
         } else if (used > 0 && m->phase < SUBSCRIBE) {
             fail(m, "the broker sent an unexpected packet");
+        } else if (used > 0 &&
+                   (p.retained ||
+                    mqtt_session_unwanted(&m->session, p.topic, p.topic_len))) {
+            m->skip = p.bytes_left;
+            acknowledge(m, p.id);
         } else if (used > 0 && p.bytes_left > MQTT_MESSAGE_MAX) {
             struct err why;
 
@@ -813,10 +814,12 @@ static int parse_url(struct mqtt *m, const struct agent_config *c,
     host = strstr(c->mqtt, "//") + 2;
     http = mem_printf("%s//%s", tls ? "https:" : "http:", host);
     code = uplink_url_parse(http, c->insecure, &m->url, err);
-    if (code == 0 && strrchr(host, ':') == NULL) {
+    /* The colons in the brackets of an IPv6 address begin no port. */
+    if (code == 0 &&
+        strchr(*host == '[' ? strchrnul(host, ']') : host, ':') == NULL) {
         m->url.port = (uint16_t)port;
-        snprintf(m->url.authority, sizeof m->url.authority, "%s:%u",
-                 m->url.host, port);
+        snprintf(m->url.authority, sizeof m->url.authority, "%.*s:%u",
+                 (int)strcspn(host, "/"), host, port);
     }
     free(http);
     return code == 0 ? 0 : err_wrap(err, code, "--mqtt");

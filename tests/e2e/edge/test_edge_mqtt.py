@@ -273,6 +273,25 @@ def test_a_broker_with_the_certificate_of_another_address_is_refused(tmp_path):
         util.eventually(lambda: "does not name the host" in a.text())
 
 
+def test_an_ipv6_address_has_the_default_port(broker, make_agent, tmp_path):
+    a = make_agent(broker.port)
+    a.kill()
+    (tmp_path / "login").unlink()  # So the agent names the broker without connecting.
+    a.flags[a.flags.index("--mqtt") + 1] = "mqtt://[::1]"
+    a.start()
+    assert util.eventually(lambda: a.status().get("source_error")).startswith("mqtt [::1]:1883: ")
+
+
+def test_a_large_retained_message_is_no_loss(broker, make_agent, tmp_path):
+    (tmp_path / "large").write_bytes(bytes(1100000))
+    util.run(util.need("mosquitto_pub"), "-p", str(broker.port), "-u", "edge", "-P", "secret", "-q", "1", "-r",
+             "-t", "sensors/snapshot", "-f", str(tmp_path / "large"))
+    a = make_agent(broker.port)
+    broker.publish("sensors/a", ["one"])
+    util.eventually(lambda: bodies(a) == ["one"])
+    assert a.status()["mqtt_refused"] == 0
+
+
 def test_topics_are_subscribed_eight_at_a_time(tmp_path):
     with listening() as listener:
         a = edge_agent.Agent(tmp_path, "--mqtt", f"mqtt://127.0.0.1:{listener.getsockname()[1]}",
