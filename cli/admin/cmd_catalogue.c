@@ -1,6 +1,5 @@
 /* godwit catalogue: a copy of the catalogue kept elsewhere, and a catalogue
  * made from one, or from the one server that is left. */
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +9,7 @@
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
+#include "cli/admin/backup_part.h"
 #include "cli/admin/follow.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
@@ -136,11 +136,10 @@ static int write_out(void *arg, const void *p, size_t len, struct err *err)
                : err_errno(err, "%s: write", s->path);
 }
 
-static int fetch(const struct options *o, const char *path, char **mark,
+static int fetch(const struct options *o, struct sink *s, char **mark,
                  struct err *err)
 {
     struct cli_options common = o->common;
-    struct sink s = {.path = path};
     struct s3_client *c;
     int rc;
 
@@ -151,20 +150,14 @@ static int fetch(const struct options *o, const char *path, char **mark,
     if (rc != 0) {
         return rc;
     }
-    s.fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (s.fd < 0) {
-        rc = err_errno(err, "%s: open", path);
-    } else {
-        progress_note("the server is making a copy of its catalogue");
-        stage_begin("fetching the backup");
-        rc = catalogue_backup_fetch(c, write_out, &s, mark, err);
-        progress_if_slow("flushing the backup to the disk");
-        if (rc == 0 && fsync(s.fd) != 0) {
-            rc = err_errno(err, "%s: fsync", path);
-        }
-        progress_wipe();
-        close(s.fd);
+    progress_note("the server is making a copy of its catalogue");
+    stage_begin("fetching the backup");
+    rc = catalogue_backup_fetch(c, write_out, s, mark, err);
+    progress_if_slow("flushing the backup to the disk");
+    if (rc == 0 && fsync(s->fd) != 0) {
+        rc = err_errno(err, "%s: fsync", s->path);
     }
+    progress_wipe();
     s3_client_free(c);
     return rc;
 }
@@ -186,41 +179,53 @@ static void confirm_backup(const struct options *o, const char *mark)
     s3_client_free(c);
 }
 
-/* From a running server; under its name only when it is whole. */
+/* Fills @part, which gets the backup's name only when it is whole. */
+static int keep_backup(const struct options *o, struct sink *part, char **mark,
+                       struct meta_backup_info *info, struct err *err)
+{
+    int rc = fetch(o, part, mark, err);
+
+    if (rc == 0) {
+        stage_begin("checking the backup");
+        rc = meta_backup_check_bytes(part->path, info, err);
+    }
+    if (rc == ERR_VERSION) {
+        return err_wrap(err, rc, "the backup is kept, but cannot be checked");
+    }
+    if (rc != 0) {
+        unlink(part->path);
+        return rc;
+    }
+    rc = meta_backup_name(part->path, o->output, err);
+    if (rc == 0 && info->format > DB_FORMAT) {
+        warnings_print(
+            "the backup is intact, but only a newer Godwit can restore it");
+    }
+    return rc;
+}
+
+/* From a running server. */
 static int ask_backup(const struct options *o, struct meta_backup_info *info,
                       struct err *err)
 {
-    char *part = mem_printf("%s.part", o->output);
-    char *mark = NULL;
-    int rc = 0;
+    struct sink part = {.fd = -1};
+    char *path, *mark = NULL;
+    int rc;
 
     if (access(o->output, F_OK) == 0) {
-        rc = err_set(err, ERR_EXISTS, "%s: already exists", o->output);
+        return err_set(err, ERR_EXISTS, "%s: already exists", o->output);
     }
+    part.path = path = mem_printf("%s.part", o->output);
+    rc = backup_part_claim(path, &part.fd, err);
     if (rc == 0) {
-        rc = fetch(o, part, &mark, err);
-        if (rc == 0) {
-            stage_begin("checking the backup");
-            rc = meta_backup_check_bytes(part, info, err);
-        }
-        if (rc == 0) {
-            rc = meta_backup_name(part, o->output, err);
-        }
-        if (rc == ERR_VERSION) {
-            err_wrap(err, rc, "the backup is kept, but cannot be checked");
-        } else if (rc != 0) {
-            unlink(part);
-        } else if (info->format > DB_FORMAT) {
-            warnings_print(
-                "the backup is intact, but only a newer Godwit "
-                "can restore it");
-        }
+        rc = keep_backup(o, &part, &mark, info, err);
+        close(part.fd);
     }
     if (rc == 0 && mark != NULL) {
         confirm_backup(o, mark);
     }
     free(mark);
-    free(part);
+    free(path);
     return rc;
 }
 

@@ -8,11 +8,14 @@ import shutil
 
 import pytest
 
+from rig.s3 import refusing_proxy
 from rig.server import run_godwit
 from rig.storage.restore_report import failing, unreadable
 from rig.util import blob, eventually
 
 ALARM = 'godwit_alarm{kind="backup-needed"}'
+
+proxy = refusing_proxy.proxy  # a fixture
 
 
 @pytest.fixture
@@ -174,3 +177,24 @@ def test_a_restore_counts_what_needs_the_earlier_root_key(s, tmp_path):
     assert unreadable(s, tmp_path / "plain")[0] == {"secret"}
     assert unreadable(s, tmp_path / "plain", "--master-key", earlier)[0] == set()
     assert not failing(s.start(), ["k", "secret"])
+
+
+def test_a_second_backup_to_the_same_file_is_refused_while_the_first_runs(server, proxy, tmp_path):
+    words, second = ("catalogue", "backup", "--output", f"{tmp_path}/b"), []
+
+    def overtake(method, target):
+        if not second:
+            second.append(server.cli(*words, check=False))
+
+    server.cli(*words, "--endpoint", proxy(overtake))
+    assert second[0].returncode == 1 and b"another backup" in second[0].stderr
+    assert [path.name for path in tmp_path.iterdir()] == ["b"]
+
+
+def test_a_backup_does_not_write_into_a_file_that_was_left(s, tmp_path):
+    (tmp_path / "older").write_text("kept")
+    (tmp_path / "older").chmod(0o644)
+    (tmp_path / "b.part").hardlink_to(tmp_path / "older")
+    back_up(s, tmp_path / "b")
+    assert (tmp_path / "b").stat().st_mode & 0o777 == 0o600
+    assert (tmp_path / "older").read_bytes() == b"kept"
