@@ -2368,6 +2368,7 @@ components:
         running: {type: boolean, description: "Whether a rehearsal that was asked for has yet to end"}
         failure: {type: string, description: "Why the last such rehearsal did not succeed; empty if it did"}
         untested: {type: string, description: "What a recovery needs and this server's rehearsals leave out; empty if nothing"}
+        process: {type: integer, description: "A random number that differs between servers, and after a restart. Only a status with the same number has the result of a request"}
         succeeded_ms: {$ref: "#/components/schemas/Ms"}
     Status:
       type: object

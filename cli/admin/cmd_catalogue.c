@@ -313,10 +313,17 @@ static int rehearse(const struct options *o, struct err *err)
     struct answer a = {0};
     int rc =
         cli_ask(&o->common, "POST", "/-/catalogue/rehearse", NULL, &a, err);
+    uint64_t process = answer_u64(a.root, "rehearsal.process?");
 
     while (rc == 0 && answer_bool(a.root, "rehearsal.running")) {
         clock_sleep_ms(200);
         rc = cli_ask(&o->common, "GET", "/-/status", NULL, &a, err);
+        if (rc == 0 && answer_u64(a.root, "rehearsal.process?") != process) {
+            rc = err_set(err, ERR_PRECONDITION,
+                         "the result is unknown, because the server has "
+                         "restarted, or another server has answered; use "
+                         "--data, or an address without a load balancer");
+        }
     }
     if (rc == 0 && !answer_is(a.root, "rehearsal.failure", "")) {
         rc = err_set(err, ERR_IO, "%s",

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/monitor/alarm.h"
 #include "base/monitor/metrics.h"
+#include "base/rng.h"
 #include "base/units.h"
 #include "crypto/digest.h"
 #include "meta/tables/history/meta_follow.h"
@@ -42,6 +43,7 @@ static struct {
      * read. After a start, this is the time of the last success. */
     uint64_t ended_ms;
     unsigned fails;
+    uint32_t process; /* tells a client whose results it reads */
     /* Any thread. The last command's rehearsal runs until @done is @asked. */
     atomic_ullong succeeded_ms, asked, done;
     pthread_mutex_t mutex;
@@ -62,6 +64,7 @@ void rehearsal_json(const struct store *store, struct json_writer *w)
     json_write_text(w, "failure", r.failure.text);
     json_write_text(w, "untested", root_check_untested(store));
     json_write_u64(w, "succeeded_ms", r.succeeded_ms);
+    json_write_u64(w, "process", r.process);
     json_write_end(w);
     pthread_mutex_unlock(&r.mutex);
 }
@@ -223,6 +226,7 @@ static void *rehearse_open(void *store, struct job *job)
 {
     r.store = store;
     r.job = job;
+    r.process = (uint32_t)rng_u64();
     note_success(false);
     r.ended_ms = r.succeeded_ms;
     return store;

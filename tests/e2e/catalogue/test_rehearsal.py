@@ -2,6 +2,7 @@
 takes nothing else for damage, and changes nothing on the drives.
 
 Method: bytes are changed while the server runs. They are parity, which a plain read passes over."""
+import json
 import os
 import pathlib
 import re
@@ -10,10 +11,13 @@ import threading
 
 import pytest
 
+from rig.s3 import refusing_proxy
 from rig.storage.following import PLACE, add_remote, await_copy, chains, versions
 from rig.storage.mirrored import NO_MIRROR, Mirrored, await_one_base, fragments
 from rig.storage.mistakes import alarms, assert_has, fill, let_jobs_run, status
 from rig.util import eventually
+
+proxy = refusing_proxy.proxy  # a fixture
 
 
 @pytest.fixture(scope="module")
@@ -192,3 +196,16 @@ def test_the_job_finds_a_lost_base_without_a_recovery_check(make_server, tmp):
     s.cli("job", "run", "follow", "--wait")  # instead of a minute's wait
     eventually(lambda: chains(far) - {key.split("/")[2]}, timeout=90)
     await_copy(s)
+
+
+def test_the_result_of_another_server_is_not_taken(server, proxy):
+    def balance(body):
+        """The check runs at one server, and the status comes from another that has passed its own."""
+        answer = json.loads(body)
+        other = "version" in answer
+        answer["rehearsal"] = {"running": not other, "failure": "", "succeeded_ms": 1,
+                               "process": answer["rehearsal"].get("process", 0) ^ other}
+        return json.dumps(answer, separators=(",", ":"), ensure_ascii=False).encode().ljust(len(body))
+
+    said = server.cli("catalogue", "rehearse", "--endpoint", proxy(edits=balance), check=False, text=True)
+    assert said.returncode == 1 and "another server" in said.stderr
