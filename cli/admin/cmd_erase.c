@@ -140,6 +140,19 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     return 0;
 }
 
+/* The server takes an empty id, or 0, for none, and answers something else. */
+static int check_id(const char *text, struct err *err)
+{
+    uint64_t id;
+
+    if (text_u64(text, &id) && id > 0) {
+        return 0;
+    }
+    return err_set(err, ERR_BAD_INPUT,
+                   "\"%.40s\" is not the id of an erasure; see godwit erase ls",
+                   text);
+}
+
 static void print_id(const struct json_node *json)
 {
     answer_print(json, "erasure {id:n}\n");
@@ -441,8 +454,9 @@ static int await(const struct options *o, const char *text, struct err *err)
 {
     uint64_t interim = 0, none = 0;
     struct err why = {{0}};
-    int rc = await_one(o, text, &interim, err);
+    int rc = check_id(text, err);
 
+    rc = rc == 0 ? await_one(o, text, &interim, err) : rc;
     if (interim == 0) {
         return rc;
     }
@@ -808,7 +822,8 @@ static int act_receipt(void *options, int rest, char **argv, struct err *err)
     const struct options *o = options;
 
     if (strcmp(argv[1], "get") == 0 && rest == 2) {
-        return get_receipt(o, argv[2], err);
+        int rc = check_id(argv[2], err);
+        return rc == 0 ? get_receipt(o, argv[2], err) : rc;
     }
     if (strcmp(argv[1], "key") == 0 && rest == 1) {
         return get_receipt(o, NULL, err);

@@ -123,6 +123,14 @@ def test_a_selector_that_matches_nothing(server, s3, bucket, people):
     assert "warning" not in said(server, "erase", people, "--subject", "person=17").stderr
 
 
+def test_a_missing_id_stands_for_no_erasure(server, people):
+    server.cli("erase", people, "--subject", "person=17")
+    for missing in "", "0":
+        for words in ("receipt", "get", missing), ("erase", "start", missing, "--wait"):
+            refused = said(server, *words, check=False)
+            assert refused.returncode == 2 and "not the id of an erasure" in refused.stderr, words
+
+
 def test_an_option_of_another_subcommand_is_refused(server, tmp):
     server.cli("user", "add", "twin", "--access-key", "TWINKEY", "--secret-key", "twin-secret-key")
     server.cli("user", "add", "twin", "--account", "root")
@@ -136,6 +144,8 @@ def test_an_option_of_another_subcommand_is_refused(server, tmp):
                       (f"audit export {tmp}/log --bucket pay", "works only with ls"),
                       ("audit level none --user twin", "works only with ls"),
                       ("user rm /twin --account twin", "works only with add"),
+                      ("provider rm corp --user twin", "works only with map"),
+                      ("event target rm hook --users twin", "works only with target add"),
                       ("edge rm gate --all", "works only with policy"),
                       ("erase cancel 1 --dry-run", "has no --dry-run")):
         refused = said(server, *line.split(), check=False)
