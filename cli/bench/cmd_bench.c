@@ -15,6 +15,7 @@
 #include "cli/bench/server_cost.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/syntax.h"
+#include "cli/frame/warnings.h"
 #include "client/credentials.h"
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
@@ -258,23 +259,34 @@ static int measure(struct bench *b, struct err *err)
     return rc != 0 ? rc : look(b, &b->after, err);
 }
 
-/* Remove what was written: as many keys as were begun, at most. */
+/* Removes what was written. Connections number their keys at their own pace, so
+ * the highest number can be far above the count of requests. */
 static int cleanup(struct bench *b, struct err *err)
 {
     struct load_options l = b->load;
     struct load_result r;
+    int rc;
 
     l.op = LOAD_DELETE;
     l.duration_ms = 0;
     l.tick = NULL;
     l.threads = 1;
-    l.requests = l.objects != 0 ? l.objects
-                                : b->result.requests + b->result.errors +
-                                      2 * l.connections;
-    if (b->op == LOAD_WARP) {
-        l.requests = l.objects = b->result.keys;
+    if (l.objects == 0 || b->op == LOAD_WARP) {
+        l.objects = b->result.keys;
     }
-    return load_run(&l, &r, err);
+    l.requests = l.objects;
+    if (l.requests == 0) { /* which would mean no bound */
+        return 0;
+    }
+    rc = load_run(&l, &r, err);
+    /* A plain HTTP server answers 404 for a number that was skipped. */
+    if (rc == 0 && r.errors > r.absent) {
+        warnings_print(
+            "--cleanup: %llu deletions failed, so objects may remain in "
+            "s3://%s/%s",
+            (unsigned long long)(r.errors - r.absent), l.bucket, l.prefix);
+    }
+    return rc;
 }
 
 /* ---- what was found ---- */

@@ -323,6 +323,9 @@ static bool begin(struct loader *l, struct conn *c, uint64_t now_us)
     }
     c->step = step_of(l->load, c->turn, number);
     c->serial = o->hash_payload ? 0 : l->bodies++;
+    if (c->step.number >= l->result.keys) {
+        l->result.keys = c->step.number + 1;
+    }
     t = &l->templates[c->step.kind];
     load_request_set(t, c->step.number);
     c->turn++;
@@ -405,6 +408,7 @@ static bool count(struct loader *l, struct conn *c, uint64_t now_us)
     atomic_store_explicit(&l->load->failures, 0, memory_order_relaxed);
     atomic_fetch_add_explicit(&l->load->progress, 1, memory_order_relaxed);
     if (c->status >= 300) {
+        r->absent += c->status == 404;
         note_error(r, "the server answered %s%d", "", c->status);
         return false;
     }
@@ -643,6 +647,8 @@ static void merge(struct load_result *into, const struct load_result *r)
 {
     into->requests += r->requests;
     into->errors += r->errors;
+    into->absent += r->absent;
+    into->keys = r->keys > into->keys ? r->keys : into->keys;
     into->bytes += r->bytes;
     into->stored += r->stored;
     into->max_us = r->max_us > into->max_us ? r->max_us : into->max_us;
@@ -722,7 +728,9 @@ int load_run(const struct load_options *o, struct load_result *out,
     }
     load.mix = o->op == LOAD_WARP ? load_mix_new(o->objects) : NULL;
     rc = run_threads(&load, out, err);
-    out->keys = load.mix != NULL ? load_mix_keys(load.mix) : 0;
+    if (load.mix != NULL) {
+        out->keys = load_mix_keys(load.mix);
+    }
     load_mix_free(load.mix);
     freeaddrinfo(load.addresses);
     return rc;

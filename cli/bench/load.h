@@ -60,9 +60,10 @@ struct load_options {
 struct load_result {
     uint64_t requests; /* that went well */
     uint64_t errors;
+    uint64_t absent; /* of them, those that got 404 */
     uint64_t bytes;  /* of bodies of those that went well, both ways */
     uint64_t stored; /* of them, those of PUTs */
-    uint64_t keys;   /* LOAD_WARP: all its keys have lower numbers */
+    uint64_t keys;   /* all keys that were used have lower numbers */
     uint64_t elapsed_us;
     uint64_t max_us;
     uint64_t buckets[LOAD_BUCKETS];

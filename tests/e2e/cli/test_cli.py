@@ -397,3 +397,17 @@ def test_man_page_and_version(server):
     assert page.returncode == 0 and page.stdout.startswith(".")
     version = run_godwit("--version")
     assert version.returncode == 0 and "0." in version.stdout
+
+
+def test_bench_removes_all_that_it_wrote(server, s3, bucket):
+    server.cli("bench", "put", "--bucket", bucket, "--size", "1", "--parallel", "64", "--threads", "4",
+               "--duration", "300ms", "--cleanup")
+    assert s3.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
+
+
+def test_bench_says_what_it_could_not_remove(server, s3, bucket):
+    s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Deny", "Principal": "*", "Action": "s3:DeleteObject", "Resource": f"arn:aws:s3:::{bucket}/*"}]}))
+    said = server.cli("bench", "put", "--bucket", bucket, "--requests", "5", "--cleanup", text=True)
+    s3.delete_bucket_policy(Bucket=bucket)
+    assert "5 deletions failed" in said.stderr
