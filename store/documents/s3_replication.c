@@ -237,12 +237,17 @@ static enum s3_error take_options(const struct s3_node *n,
 
 /* ---- rules ---- */
 
-/* Encrypted objects and changes of replicas are always replicated. */
-static enum s3_error judge_criteria(const struct s3_node *rule, struct err *err)
+/* Changes of replicas are always replicated, and so are objects with SSE-KMS
+ * unless the rule plainly says otherwise. Earlier releases have stored any
+ * SseKmsEncryptedObjects, so an invalid one is no error here. */
+static enum s3_error take_criteria(const struct s3_node *rule,
+                                   struct s3_replication_rule *r,
+                                   struct err *err)
 {
     static const char *const names[] = {"SseKmsEncryptedObjects",
                                         "ReplicaModifications", NULL};
     const struct s3_node *of = s3_node_child(rule, "SourceSelectionCriteria");
+    struct err ignored = {{0}};
     bool on;
 
     if (of == NULL) {
@@ -251,6 +256,9 @@ static enum s3_error judge_criteria(const struct s3_node *rule, struct err *err)
     if (s3_node_check(of, names, err) != 0) {
         return s3_config_malformed(err);
     }
+    r->skips_kms = take_status(of, "SseKmsEncryptedObjects", true, &on,
+                               &ignored) == S3_OK &&
+                   !on;
     return take_status(of, "ReplicaModifications", false, &on, err);
 }
 
@@ -300,7 +308,7 @@ static enum s3_error take_rule(const struct s3_node *n,
         e = take_status(n, "DeleteReplication", false, &r->removals, err);
     }
     if (e == S3_OK) {
-        e = judge_criteria(n, err);
+        e = take_criteria(n, r, err);
     }
     return e == S3_OK
                ? take_destination(s3_node_child(n, "Destination"), r, out, err)
@@ -355,17 +363,14 @@ static enum s3_error judge_exclusions(const struct s3_node *n,
     const struct s3_node *criteria =
         s3_node_child(n, "SourceSelectionCriteria");
     bool sends_kms;
-    enum s3_error e;
 
     if (prefix != NULL && !text_starts(r->prefix, prefix->text)) {
         return s3_refuse(err, S3_MalformedXML,
                          "a Rule with a Filter must have its Prefix inside "
                          "that Filter");
     }
-    e = take_status(criteria, "SseKmsEncryptedObjects", true, &sends_kms, err);
-    return e == S3_OK && !sends_kms
-               ? not_there(err, "Disabling SseKmsEncryptedObjects")
-               : e;
+    return take_status(criteria, "SseKmsEncryptedObjects", true, &sends_kms,
+                       err);
 }
 
 /* A disabled rule sends nothing, and any stored rule can still be disabled. */
@@ -455,6 +460,7 @@ bool s3_replication_read(const void *value, size_t len,
     for (size_t i = 0; i < out->count; i++) {
         out->disabled = out->disabled && !out->rules[i].enabled;
         out->existing |= out->rules[i].enabled && out->rules[i].existing;
+        out->skips_kms |= out->rules[i].skips_kms;
     }
     out->changed = command_link_edition(value) != 0;
     out->scanned = command_link_is_scanned(value);
@@ -684,13 +690,17 @@ const struct s3_replication_rule *s3_replication_rule_of(
 
 const struct s3_replication_rule *s3_replication_covering(
     const struct s3_replication *r, const char *key, const void *tags,
-    size_t tags_len, bool is_marker)
+    size_t tags_len, bool is_marker, bool is_kms)
 {
     const struct s3_replication_rule *rule =
         best_rule(r, true, key, tags, tags_len);
 
     rule = rule != NULL ? rule : best_rule(r, false, key, tags, tags_len);
-    return rule != NULL && (rule->markers || !is_marker) ? rule : NULL;
+    if (rule == NULL || (is_marker && !rule->markers) ||
+        (is_kms && rule->skips_kms)) {
+        return NULL;
+    }
+    return rule;
 }
 
 bool s3_replication_wants(const struct s3_replication *r,

@@ -40,6 +40,7 @@ struct s3_replication_rule {
     bool removals;
     /* Also replicate the objects that existed before replication was set up. */
     bool existing;
+    bool skips_kms; /* leave out the objects with SSE-KMS */
     uint64_t priority;
     char *prefix; /* "" for none */
     /* The KMS key with which the remote encrypts the replicas of encrypted
@@ -85,6 +86,7 @@ struct s3_replication {
     uint64_t since_ms; /* when replication was set up for the bucket */
     bool disabled;     /* all rules are */
     bool existing;     /* an enabled rule asks for existing objects */
+    bool skips_kms;    /* some rule does */
     bool changed;      /* these are not the first rules of the link */
     /* In either case the bucket must be scanned, for existing objects or for
      * those that earlier rules have skipped. This field is the id of that scan,
@@ -167,10 +169,11 @@ enum s3_cover {
     S3_COVER_ENABLED,
 };
 /* Returns the rule that covers a version of @key with @tags, or NULL. It is a
- * disabled one only if no enabled rule matches. */
+ * disabled one only if no enabled rule matches. @is_kms says that the version
+ * has SSE-KMS. */
 const struct s3_replication_rule *s3_replication_covering(
     const struct s3_replication *r, const char *key, const void *tags,
-    size_t tags_len, bool is_marker);
+    size_t tags_len, bool is_marker, bool is_kms);
 /* Returns false if @rule is NULL, or leaves out a version of this time because
  * it is older than the link. */
 bool s3_replication_wants(const struct s3_replication *r,

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "meta/meta.h"
 #include "store/documents/s3_replication.h"
+#include "store/objects/sse.h"
 #include "store/store.h"
 
 static const struct {
@@ -82,7 +83,8 @@ static enum link_state read_state(struct store *store,
                                   const struct meta_object *o)
 {
     const struct s3_replication_rule *rule =
-        s3_replication_covering(rules, key, o->tags, o->tags_len, o->is_marker);
+        s3_replication_covering(rules, key, o->tags, o->tags_len, o->is_marker,
+                                sse_kind_of(o->attrs, o->attrs_len) == SSE_KMS);
     struct link_facts f = {.is_older = o->modified_ms < rules->since_ms,
                            .is_unsent = o->is_unsent,
                            .is_lacking = o->is_lacking};

@@ -16,6 +16,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
 #include "store/jobs/job.h"
+#include "store/objects/sse.h"
 #include "store/remotes/links/link_compare.h"
 #include "store/remotes/links/link_internal.h"
 #include "store/remotes/links/link_locks.h"
@@ -107,9 +108,12 @@ static int find_rule(struct examination *x, size_t i, struct err *err)
         (x->plain && !is_for_plain(x, i))) {
         return rc;
     }
-    rc = f->traits.tagged ? read_version(x, i, &o, err) : 0;
-    rule = s3_replication_covering(t->rules, x->key, o.tags, o.tags_len,
-                                   e->is_marker);
+    rc = f->traits.tagged || (t->rules->skips_kms && !e->is_marker)
+             ? read_version(x, i, &o, err)
+             : 0;
+    rule = s3_replication_covering(
+        t->rules, x->key, o.tags, o.tags_len, e->is_marker,
+        sse_kind_of(o.attrs, o.attrs_len) == SSE_KMS);
     if (rc == 0 && s3_replication_wants(t->rules, rule, e->modified_ms)) {
         f->rule = rule->enabled ? rule : NULL;
         f->paused = !rule->enabled;

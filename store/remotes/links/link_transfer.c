@@ -14,6 +14,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
 #include "store/keys/remote.h"
+#include "store/objects/sse.h"
 #include "store/remotes/links/link_cache.h"
 #include "store/remotes/links/link_internal.h"
 #include "store/remotes/links/link_locks.h"
@@ -243,7 +244,8 @@ static int judge_version(const struct link_transfer *t,
                          const struct meta_object *o)
 {
     const struct s3_replication_rule *rule = s3_replication_covering(
-        t->rules, t->owed->key, o->tags, o->tags_len, o->is_marker);
+        t->rules, t->owed->key, o->tags, o->tags_len, o->is_marker,
+        sse_kind_of(o->attrs, o->attrs_len) == SSE_KMS);
 
     if (rule == NULL) {
         return LINK_SKIPPED;

@@ -199,10 +199,30 @@ def test_a_rule_is_refused_if_the_link_would_send_what_it_excludes(pair):
         return {"SourceSelectionCriteria": {"SseKmsEncryptedObjects": {"Status": status}}}
     buckets(pair, "narrow")
     assert answer(Prefix="public/", Filter={}) == "MalformedXML"
-    assert answer(**kms("Disabled")) == "NotImplemented"
+    assert answer(**kms("disabled")) == "MalformedXML"
     assert answer("Disabled", Prefix="public/", Filter={}, **kms("Disabled")) == "OK"
     assert answer(Prefix="", Filter={"Prefix": "public/"}, **kms("Enabled")) == "OK"
     assert answer(Prefix="public/", Filter={"Prefix": "public/"}) == "OK"
+
+
+def test_a_rule_may_leave_out_objects_with_kms(pair):
+    def set_rule(status):
+        pair.root.s3.put_bucket_replication(Bucket="nokms", ReplicationConfiguration={"Role": "", "Rules": [{
+            "Status": "Enabled", "Prefix": "", "Destination": {"Bucket": "arn:aws:s3:dr::nokms"},
+            "ExistingObjectReplication": {"Status": "Enabled"},
+            "SourceSelectionCriteria": {"SseKmsEncryptedObjects": {"Status": status}}}]})
+    buckets(pair, "nokms")
+    put(pair.root, "nokms", "old-kms", ServerSideEncryption="aws:kms")
+    set_rule("Disabled")
+    put(pair.root, "nokms", "kms", ServerSideEncryption="aws:kms")
+    put(pair.root, "nokms", "aes", ServerSideEncryption="AES256")
+    put(pair.root, "nokms", "plain")
+    pair.drain("nokms")
+    pair.here.cli("link", "check", "nokms")
+    assert keys_of(pair.far, "nokms") == ["aes", "plain"]
+    assert "ReplicationStatus" not in pair.root.s3.head_object(Bucket="nokms", Key="kms")
+    set_rule("Enabled")
+    eventually(lambda: keys_of(pair.far, "nokms") == ["aes", "kms", "old-kms", "plain"])
 
 
 def test_a_link_pauses_and_keeps_what_it_owes(pair):
