@@ -97,14 +97,6 @@ static const struct config_row receipt_table[] = {
 
 /* ---- asking for one ---- */
 
-/* An unset variable in a script leaves a part of [FIELD=]VALUE empty. */
-static bool is_whole_subject(const char *text)
-{
-    size_t len = strcspn(text, "=");
-
-    return len > 0 && strcmp(text + len, "=") != 0;
-}
-
 static int check_asked(const struct options *o, const struct cli_target *t,
                        struct err *err)
 {
@@ -121,7 +113,7 @@ static int check_asked(const struct options *o, const struct cli_target *t,
                        "s3://%s without a key",
                        t->bucket);
     }
-    if (o->subject != NULL && !is_whole_subject(o->subject)) {
+    if (o->subject != NULL && (*o->subject == '=' || *o->subject == '\0')) {
         return err_set(err, ERR_BAD_INPUT, "--subject: [FIELD=]VALUE");
     }
     if (o->wait_for_devices && o->subject == NULL && o->device == NULL) {
@@ -131,6 +123,12 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     if (ways == 0 && t->key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT,
                        "to erase a whole bucket, add --recursive");
+    }
+    if (o->subject != NULL &&
+        strcmp(o->subject + strcspn(o->subject, "="), "=") == 0) {
+        warnings_print(
+            "--subject has no value, so it selects the objects whose field is "
+            "empty");
     }
     if (o->hide_older && o->version == NULL && ways == 0) {
         warnings_show(
