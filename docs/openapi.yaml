@@ -14,7 +14,11 @@ info:
     reads an answer leaves out what he does not know.
 
     An unknown query parameter is ignored. But a change is refused if it has `dry-run` in another spelling, or on a
-    route without a dry run. The value `false` or `0` turns off `update`, `force`, `live` and the switches of /-/master-keys.
+    route without a dry run.
+
+    A boolean parameter is on if it is `true`, in any case, or `1`. The values `false`, `0`, `no` and `off` also turn off `update`,
+    `revoke`, `force`, `live` and the switches of /-/master-keys. Any other switch that needs no value, such as `dry-run`,
+    `check` or `drill`, is on whatever its value.
 
     Any JSON answer may have `notices`, a list of warnings in words, which a front end should show.
 servers:

@@ -69,9 +69,6 @@ struct admin_member {
  * as missing; otherwise null could mean "keep" as well as "remove". */
 int admin_read_body(const struct request *r, const struct admin_member *members,
                     struct err *err);
-/* Returns true if the request has the parameter @name with the value "true", in
- * any case, or "1". */
-bool admin_param_is_true(const struct request *r, const char *name);
 /* Reads ?slice and ?slice-after of a dry run. Returns false if an error reply
  * was sent. */
 bool admin_read_slice(struct request *r, struct key_slice *out);

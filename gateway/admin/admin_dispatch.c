@@ -94,14 +94,6 @@ void admin_dispatch(struct request *r)
 
 /* ---- the request ---- */
 
-bool admin_param_is_true(const struct request *r, const char *name)
-{
-    const char *text = request_param_text(r, name);
-
-    /* HTTP libraries write a boolean as true, True or 1. */
-    return text_ieq(text, "true") || strcmp(text, "1") == 0;
-}
-
 bool admin_read_slice(struct request *r, struct key_slice *out)
 {
     *out = (struct key_slice){.after = request_param(r, "slice-after")};

@@ -5,22 +5,11 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/request.h"
 
 #define DRY_RUN "dry-run"
 #define SEPARATORS "-_"
-
-static bool is_off(const char *value)
-{
-    return text_ieq(value, "false") || strcmp(value, "0") == 0;
-}
-
-bool admin_query_is_on(const struct request *r, const char *name)
-{
-    const char *value = request_param(r, name);
-
-    return value != NULL && !is_off(value);
-}
 
 /* Returns true if @given is @name, apart from case, separators and a final
  * "id". */
@@ -52,7 +41,8 @@ int admin_query_check_dry_run(const struct request *r, struct err *err)
     for (size_t i = 0; i < r->param_count; i++) {
         const struct request_param *p = &r->params[i];
 
-        if (!resembles(p->name, DRY_RUN) || is_off(p->value)) {
+        if (!resembles(p->name, DRY_RUN) ||
+            admin_switch_parse(p->value) == ADMIN_SWITCH_FALSE) {
             continue;
         }
         if (r->op != S3_OP_AdminErase && r->op != S3_OP_AdminPolicyPut) {

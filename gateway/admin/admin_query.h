@@ -8,14 +8,8 @@
 #ifndef GODWIT_GATEWAY_ADMIN_QUERY_H
 #define GODWIT_GATEWAY_ADMIN_QUERY_H
 
-#include <stdbool.h>
-
 struct err;
 struct request;
-
-/* Returns true if the request has the parameter @name with any value but
- * "false" or "0". Use it for a switch that does more when it is on. */
-bool admin_query_is_on(const struct request *r, const char *name);
 
 /* Returns ERR_BAD_INPUT if a change asks for a dry run that its route would not
  * make. */

@@ -9,6 +9,7 @@
 #include "crypto/digest.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import_item.h"
 #include "policy/iam_check.h"
@@ -123,8 +124,8 @@ static int import_as(struct request *r, const struct kind *kind,
     struct import_item item = {.r = r,
                                .parts = request_param(r, "parts"),
                                .compare = request_param(r, "compare"),
-                               .revoked = request_param(r, "revoke") != NULL,
-                               .check = request_param(r, "check") != NULL};
+                               .revoked = admin_switch_is_on(r, "revoke"),
+                               .check = admin_switch_is_given(r, "check")};
     int rc = read_item(&item, kind, err);
 
     if (rc == 0) {

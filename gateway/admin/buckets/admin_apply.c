@@ -22,6 +22,7 @@
 #include "gateway/access/users/user_policies.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/rule_retention.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_class.h"
@@ -355,7 +356,7 @@ static void warn_of_namesake(struct item *it)
 
 static int apply_user(struct request *r, const char *name, struct err *err)
 {
-    struct item it = {.r = r, .writes = request_param(r, "check") == NULL};
+    struct item it = {.r = r, .writes = !admin_switch_is_given(r, "check")};
     const struct json_node *policy = json_at(r->body, "policy");
     size_t i = 0;
     int rc = identities_row(&iam_users, "", name, it.row, err);
@@ -407,7 +408,7 @@ int admin_apply(struct request *r, struct err *err)
     if (bucket == NULL) {
         rc = apply_user(r, request_param_text(r, "user"), err);
         r->spreading = spreading_of_user(r, rc);
-    } else if (request_param(r, "retain") != NULL) {
+    } else if (admin_switch_is_given(r, "retain")) {
         rc = retain_versions(r, bucket, err);
     } else {
         rc = judge_bucket(r, bucket, err);

@@ -23,6 +23,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/policy_notices.h"
 #include "gateway/edge/device_policy.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
@@ -682,7 +683,7 @@ int admin_policy_put(struct request *r, struct err *err)
         return err_wrap(err, ERR_BAD_INPUT, "policy");
     }
     rc = get_bucket(r, policy->bucket, &bucket, err);
-    if (rc == 0 && request_param(r, "dry-run") != NULL) {
+    if (rc == 0 && admin_switch_is_given(r, "dry-run")) {
         rc = dry_run(r, &bucket, policy, err);
     } else if (rc == 0) {
         rc = put(r, &bucket, policy, err);

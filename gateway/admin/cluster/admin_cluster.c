@@ -15,6 +15,7 @@
 #include "erasure/map_label.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/request.h"
 #include "meta/command/command.h"
 #include "meta/tables/registry/meta_cluster.h"
@@ -299,11 +300,11 @@ int admin_token_revoke(struct request *r, struct err *err)
 
 /* ---- servers and drives ---- */
 
-static enum cluster_remove how_to_remove(const struct request *r)
+static enum cluster_remove how_to_remove(struct request *r)
 {
-    return !admin_param_is_true(r, "force")        ? CLUSTER_REMOVE_EMPTY
-           : admin_param_is_true(r, "accept-loss") ? CLUSTER_REMOVE_LOSING
-                                                   : CLUSTER_REMOVE_GONE;
+    return !admin_switch_is_true(r, "force")        ? CLUSTER_REMOVE_EMPTY
+           : admin_switch_is_true(r, "accept-loss") ? CLUSTER_REMOVE_LOSING
+                                                    : CLUSTER_REMOVE_GONE;
 }
 
 static bool doubts_global_parity(struct store *store)

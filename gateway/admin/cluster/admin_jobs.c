@@ -8,6 +8,7 @@
 #include "base/json/json_write.h"
 #include "base/rng.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/request.h"
 #include "store/health/lateness.h"
 #include "store/jobs/job_request.h"
@@ -84,13 +85,13 @@ static struct job *named_job(struct request *r, struct err *err)
 
 int admin_job(struct request *r, struct err *err)
 {
-    const char *paused = request_param_text(r, "paused");
+    enum admin_switch paused = admin_switch_parse(request_param(r, "paused"));
     struct job *job = named_job(r, err);
 
     if (job == NULL) {
         return ERR_BAD_INPUT;
     }
-    if (strcmp(paused, "true") != 0 && strcmp(paused, "false") != 0) {
+    if (paused != ADMIN_SWITCH_TRUE && paused != ADMIN_SWITCH_FALSE) {
         return err_set(err, ERR_BAD_INPUT, "paused: must be true or false");
     }
     if (job_kind(job)->always) {
@@ -99,7 +100,7 @@ int admin_job(struct request *r, struct err *err)
             "name: %s cannot be paused, because requests depend on it",
             job_kind(job)->name);
     }
-    jobs_pause(r->store->jobs, job, strcmp(paused, "true") == 0);
+    jobs_pause(r->store->jobs, job, paused == ADMIN_SWITCH_TRUE);
     return 0;
 }
 
@@ -124,7 +125,7 @@ static int await_round(struct store *store, const struct job_kind *kind,
 
 int admin_job_run(struct request *r, struct err *err)
 {
-    uint64_t wait_ms = admin_param_is_true(r, "wait") ? WAIT_MS : 0;
+    uint64_t wait_ms = admin_switch_is_true(r, "wait") ? WAIT_MS : 0;
     struct job *job = named_job(r, err);
     struct err why = {{0}};
     bool done = false;

@@ -21,6 +21,7 @@
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/edge/fleet_state.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
@@ -190,7 +191,7 @@ int admin_device_group_code(struct request *r, struct err *err)
     }
     rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
     if (rc == 0 && uses > 0 && device_group_seals_names(&group) &&
-        strcmp(request_param_text(r, "names"), "true") != 0) {
+        !admin_switch_is_true(r, "names")) {
         rc = err_set(err, ERR_BAD_INPUT, "names: " DEVICE_GROUP_NEEDS_NAMES);
     }
     rc = rc == 0 ? admin_device_code(r->store, &code, hash, err) : rc;

@@ -21,6 +21,7 @@
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/pattern_warnings.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
@@ -227,10 +228,9 @@ static int set_for_target(struct request *r, const struct device_change *change,
 {
     const char *name = request_param(r, "name");
     const char *group = request_param(r, "group");
-    const char *all = request_param(r, "all");
+    bool all = admin_switch_is_true(r, "all");
 
-    if ((name != NULL) + (group != NULL) + (all != NULL) != 1 ||
-        (all != NULL && strcmp(all, "true") != 0)) {
+    if ((name != NULL) + (group != NULL) + all != 1) {
         return err_set(err, ERR_BAD_INPUT,
                        "name: give exactly one of name, group and all=true");
     }

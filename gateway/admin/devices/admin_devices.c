@@ -25,6 +25,7 @@
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/fleet_state.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/recordings/device_erasures.h"
@@ -287,7 +288,7 @@ static int store_device(struct request *r, const struct asked *a,
     bool exists = rc == 0;
 
     *enrolled = exists && old.state == META_DEVICE_ENROLLED;
-    if (exists && admin_param_is_true(r, "new")) {
+    if (exists && admin_switch_is_true(r, "new")) {
         rc = err_set(err, ERR_PRECONDITION,
                      "name: the device %s already exists", a->name);
     } else if (a->patch != NULL) {

@@ -20,6 +20,7 @@
 #include "gateway/admin/privacy/erase_dry_run.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
@@ -484,7 +485,7 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
             return err_set(err, ERR_BAD_INPUT, "version: requires key");
         }
         e->selector = META_ERASE_VERSION;
-        if (request_param(r, META_ERASE_HIDE_OLDER) != NULL) {
+        if (admin_switch_is_given(r, META_ERASE_HIDE_OLDER)) {
             e->value = META_ERASE_HIDE_OLDER;
         }
         if (!version_id_parse(version, &e->version, &why)) {
@@ -564,7 +565,7 @@ int admin_erase(struct request *r, struct err *err)
         e.field = field;
         rc = admin_subject_field(r, e.bucket, field, err);
     }
-    if (rc == 0 && request_param(r, "dry-run") != NULL) {
+    if (rc == 0 && admin_switch_is_given(r, "dry-run")) {
         return erase_dry_run(r, &e, err);
     }
     rc = rc == 0 ? take_place(r, &e, err) : rc;

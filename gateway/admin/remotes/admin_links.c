@@ -4,6 +4,7 @@
 #include "base/json/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/policy_notices.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_replication.h"
 #include "store/remotes/guard/remote_identity.h"
@@ -113,7 +114,7 @@ static void accept_destination(void *store, const struct link_backlog *l)
 int admin_link_check(struct request *r, struct err *err)
 {
     struct wanted w = {.order = {.bucket = request_param(r, "bucket"),
-                                 .force = admin_param_is_true(r, "force"),
+                                 .force = admin_switch_is_true(r, "force"),
                                  .and_back = true}};
     struct link_check check;
     int rc;

@@ -9,6 +9,7 @@
 #include "client/credentials.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
@@ -269,13 +270,13 @@ static void warn_of_start(struct request *r, const struct move_request *m)
 static int order_move(struct request *r, struct err *err)
 {
     struct command_actor actor;
-    struct move_request m = {.force = admin_param_is_true(r, "force"),
-                             .bytes = admin_param_is_true(r, "bytes"),
+    struct move_request m = {.force = admin_switch_is_true(r, "force"),
+                             .bytes = admin_switch_is_true(r, "bytes"),
                              .sets_rate = request_param(r, "rate") != NULL,
                              .left_out = request_param(r, "left_out"),
-                             .all_buckets = admin_param_is_true(r, "all"),
-                             .copies_rules = admin_param_is_true(r, "rules"),
-                             .no_events = admin_param_is_true(r, "no_events"),
+                             .all_buckets = admin_switch_is_true(r, "all"),
+                             .copies_rules = admin_switch_is_true(r, "rules"),
+                             .no_events = admin_switch_is_true(r, "no_events"),
                              .actor = &actor};
     size_t verb;
     int rc;
@@ -421,10 +422,10 @@ int admin_move_source(struct request *r, struct err *err)
     size_t which = 0;
     int rc;
 
-    if (admin_param_is_true(r, "space")) {
+    if (admin_switch_is_true(r, "space")) {
         return put_size(r, err);
     }
-    if (admin_param_is_true(r, "count")) {
+    if (admin_switch_is_true(r, "count")) {
         return put_count(r, err);
     }
     if ((remote = remote_of(r)) == NULL ||

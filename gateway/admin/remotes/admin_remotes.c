@@ -9,6 +9,7 @@
 #include "client/http_endpoint.h"
 #include "crypto/tls/ca_bundle.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/request.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/meta_link.h"
@@ -537,7 +538,7 @@ int admin_remote_bucket(struct request *r, struct err *err)
     }
     rc = rc == 0 ? meta_remote_get(r->store->meta, name, &remote, err) : rc;
     if (rc == 0 && remote_prepare_bucket(r->store, &remote, bucket,
-                                         admin_param_is_true(r, "lock"),
+                                         admin_switch_is_true(r, "lock"),
                                          &created, err) != 0) {
         rc = err_wrap(err, ERR_PRECONDITION, "%s/%s", name, bucket);
     }

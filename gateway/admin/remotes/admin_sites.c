@@ -11,6 +11,7 @@
 #include "gateway/admin/privacy/successors.h"
 #include "gateway/edge/former_erasures.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
@@ -53,7 +54,7 @@ static int after_order(struct request *r, const char *operation, int rc,
 
 int admin_site(struct request *r, struct err *err)
 {
-    bool alone = admin_param_is_true(r, "alone");
+    bool alone = admin_switch_is_true(r, "alone");
 
     return show_error(r, site_status(r->store, alone, r->json, err), err);
 }
@@ -66,7 +67,7 @@ static int join(struct request *r, struct site_join j, struct err *err)
     /* Release 0.3.0 has promised an answer without members. */
     struct json_writer nowhere = json_write_start(&unasked);
     struct json_writer *report =
-        admin_param_is_true(r, "report") ? r->json : &nowhere;
+        admin_switch_is_true(r, "report") ? r->json : &nowhere;
     int rc = remote_read_ca(r->store, "ca", j.ca, j.url, &ca, err);
 
     rc = rc == 0 ? remote_read_ca(r->store, "own_ca", j.own_ca, j.own_url,
@@ -107,7 +108,7 @@ int admin_site_join(struct request *r, struct err *err)
     struct site_join j = {
         .ca = "",
         .own_ca = "",
-        .shares_rules = admin_param_is_true(r, "share-rules")};
+        .shares_rules = admin_switch_is_true(r, "share-rules")};
     const struct admin_member members[] = {{"url", &j.url},
                                            {"region", &j.region},
                                            {"access_key", &j.access_key},
@@ -139,7 +140,7 @@ int admin_site_leave(struct request *r, struct err *err)
 {
     struct buf lines = {0};
     int rc = site_leave(r->store, request_param(r, "id"),
-                        admin_param_is_true(r, "force"), &lines, err);
+                        admin_switch_is_true(r, "force"), &lines, err);
 
     notices_take_lines(r, &lines);
     return after_order(r, "SITE_LEAVE", rc, err);
@@ -153,10 +154,10 @@ int admin_site_rotate(struct request *r, struct err *err)
 int admin_site_offer(struct request *r, struct err *err)
 {
     struct buf *items = &r->reply_body;
-    int rc =
-        admin_param_is_true(r, "stored")
-            ? site_offer_stored(r->store, items, err)
-            : site_offer(r->store, admin_param_is_true(r, "rules"), items, err);
+    int rc = admin_switch_is_true(r, "stored")
+                 ? site_offer_stored(r->store, items, err)
+                 : site_offer(r->store, admin_switch_is_true(r, "rules"), items,
+                              err);
 
     if (rc != 0) {
         buf_wipe(items);

@@ -16,6 +16,7 @@
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/request.h"
 #include "gateway/http/watches.h"
 
@@ -118,7 +119,7 @@ static int read_filter(struct request *r, struct watch_filter *f,
         return ADMIN_REPLIED;
     }
     f->least_us = least_ms * 1000;
-    f->public_routes = admin_param_is_true(r, "all");
+    f->public_routes = admin_switch_is_true(r, "all");
     return 0;
 }
 

@@ -20,8 +20,8 @@
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/user_policies.h"
 #include "gateway/admin/admin.h"
-#include "gateway/admin/admin_query.h"
 #include "gateway/admin/buckets/usage_report.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
@@ -340,7 +340,7 @@ int admin_group_put(struct request *r, struct err *err)
     char row[META_USER_MAX + 1];
     const char *name = name_asked(r, row);
     const struct buf *policy = &r->document;
-    bool create = !admin_query_is_on(r, "update");
+    bool create = !admin_switch_is_on(r, "update");
     int rc;
     bool in_account = !user_row_is_account(name);
 

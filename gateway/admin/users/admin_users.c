@@ -21,9 +21,9 @@
 #include "gateway/access/users/user_keys.h"
 #include "gateway/access/users/user_policies.h"
 #include "gateway/admin/admin.h"
-#include "gateway/admin/admin_query.h"
 #include "gateway/admin/buckets/usage_report.h"
 #include "gateway/admin/users/apply_notices.h"
+#include "gateway/http/admin_switch.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import.h"
@@ -335,7 +335,7 @@ static int check_name(struct request *r, const char *name, bool or_member,
 static int add_account(struct request *r, const struct asked *a,
                        char row[META_USER_MAX + 1], struct err *err)
 {
-    bool unique = request_param(r, "unique") != NULL;
+    bool unique = admin_switch_is_given(r, "unique");
     enum meta_account_kind kind = a->kind[0] != '\0' || unique
                                       ? accounts_kind_of(a->kind)
                                       : META_ACCOUNT_COLLEAGUE;
@@ -546,7 +546,7 @@ static int update_user(struct request *r, struct asked *a, struct err *err)
  * see import.h. */
 int admin_user_put(struct request *r, struct err *err)
 {
-    bool update = admin_query_is_on(r, "update");
+    bool update = admin_switch_is_on(r, "update");
     struct asked a;
     int rc;
 

@@ -135,6 +135,25 @@ def test_a_switch_that_is_false_is_off(root):
     assert answer(root, "POST", "catalogue/resume?live")["live"] and stays_a_drill
 
 
+@pytest.mark.parametrize("word", ["False", "no"])
+def test_an_import_that_says_not_to_revoke_revokes_nothing(root, word):
+    user = {"name": "imported" + word, "secret_key": "imported-secret"}
+    answer(root, "POST", "users?import=user", user)
+    assert answer(root, "POST", "users?import=user&revoke=" + word, user)["change"] == "none"
+
+
+def test_a_required_boolean_has_the_same_words(root):
+    job = "jobs?name=purge&paused="
+    assert [ask(root, "POST", job + word).status for word in ("True", "0", "", "maybe")] == [200, 200, 400, 400]
+
+
+@pytest.mark.parametrize("url, body, notice", [
+    ("erasures?bucket=people&key=a&dry-run=false", None, "dry-run is on"), ("apply?user=checked&check=0", {}, "check is on"),
+    ("jobs/run?name=purge&wait=yes", None, "wait was taken as false")])
+def test_a_switch_that_does_not_follow_its_value_says_so(root, url, body, notice):
+    assert notice in answer(root, "POST", url, body)["notices"][0]
+
+
 def test_a_second_change_in_a_request_is_not_dropped(root):
     answer(root, "POST", "audit?checkpoint&level=writes")
     assert answer(root, "GET", "audit?state")["level"] == "writes"
