@@ -1744,7 +1744,7 @@ paths:
       operationId: AdminErase
       tags: [erasures]
       summary: Erase by key, prefix, metadata or device
-      description: A bucket and one of key (with version), prefix, field with value, subject, and device; or start alone. It is refused if one of them has two values or another spelling, such as versionId.
+      description: A bucket and one of key (with version), prefix, field with value, subject, and device; or start alone. It is refused if one of them has two values, or if it or hide-older is given only in another spelling, such as versionId.
       parameters:
         - {name: start, in: query, description: "The id of a finished erasure whose start_ms is not 0: remove its traces now", schema: {type: integer, minimum: 1}}
         - {name: bucket, in: query, schema: {type: string}}
@@ -2310,7 +2310,7 @@ components:
               kind: {enum: [tenant, colleague], description: "Of an account. The default is colleague; with unique, the kind is unknown and acts as colleague. With update, it changes the kind and keeps the policy."}
               attach: {type: string, description: "With account or update: managed or ready-made policies, separated by commas"}
               detach: {type: string, description: "With update: names or ARNs of attached policies, separated by commas. An update with attach or detach keeps the user's own policy unless it has the member policy."}
-              access_key: {type: string, description: "A fresh one when none is said. An update changes no key, and is refused if it has nothing but a key"}
+              access_key: {type: string, description: "A fresh one when none is said. An update changes no key, and is refused if it has nothing but a key and would remove a policy"}
               secret_key: {type: string}
   responses:
     Text: {description: "A line or more", content: {text/plain: {}}}

@@ -33,27 +33,71 @@ static int refuse_spelling(const char *given, const char *name, struct err *err)
                    name);
 }
 
-int admin_query_check_dry_run(const struct request *r, struct err *err)
+/* Returns the name, in any spelling, by which @r turns @name on; or NULL. */
+static const char *find_switch(const struct request *r, const char *name)
 {
-    if (strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0) {
-        return 0;
-    }
     for (size_t i = 0; i < r->param_count; i++) {
         const struct request_param *p = &r->params[i];
 
-        if (!resembles(p->name, DRY_RUN) ||
-            admin_switch_parse(p->value) == ADMIN_SWITCH_FALSE) {
-            continue;
-        }
-        if (r->op != S3_OP_AdminErase && r->op != S3_OP_AdminPolicyPut) {
-            return err_set(err, ERR_BAD_INPUT,
-                           "%.64s: this operation has no dry run", p->name);
-        }
-        if (request_param(r, DRY_RUN) == NULL) {
-            return refuse_spelling(p->name, DRY_RUN, err);
+        if (resembles(p->name, name) &&
+            admin_switch_parse(p->value) != ADMIN_SWITCH_FALSE) {
+            return p->name;
         }
     }
-    return 0;
+    return NULL;
+}
+
+int admin_query_check_switch(const struct request *r, const char *name,
+                             struct err *err)
+{
+    const char *given = find_switch(r, name);
+
+    return given != NULL && request_param(r, name) == NULL
+               ? refuse_spelling(given, name, err)
+               : 0;
+}
+
+static bool has(const struct request *r, const char *name)
+{
+    return request_param(r, name) != NULL;
+}
+
+static bool changes_nothing(const struct request *r)
+{
+    switch (r->op) {
+        case S3_OP_AdminApply:
+            return has(r, "check") || (has(r, "bucket") && !has(r, "retain"));
+        case S3_OP_AdminUserPut:
+            return has(r, "import") && has(r, "check");
+        case S3_OP_AdminServer:
+        case S3_OP_AdminDrive:
+            return strcmp(request_param_text(r, "action"), "forecast") == 0;
+        case S3_OP_AdminProviderTest:
+            return true;
+        default:
+            return strcmp(r->method, "GET") == 0 ||
+                   strcmp(r->method, "HEAD") == 0;
+    }
+}
+
+/* The request          With dry-run    With another spelling alone
+ * changes nothing      is answered     is answered
+ * has a dry run        makes that      is refused
+ * is any other change  is refused      is refused
+ */
+int admin_query_check_dry_run(const struct request *r, struct err *err)
+{
+    const char *given = find_switch(r, DRY_RUN);
+
+    if (given == NULL || changes_nothing(r)) {
+        return 0;
+    }
+    if (r->op == S3_OP_AdminPolicyPut ||
+        (r->op == S3_OP_AdminErase && !has(r, "start"))) {
+        return admin_query_check_switch(r, DRY_RUN, err);
+    }
+    return err_set(err, ERR_BAD_INPUT, "%.64s: this operation has no dry run",
+                   given);
 }
 
 static int check_param(const struct request *r, const struct request_param *p,
@@ -61,13 +105,11 @@ static int check_param(const struct request *r, const struct request_param *p,
 {
     const char *first = request_param(r, name);
 
-    if (!resembles(p->name, name)) {
-        return 0;
-    }
     if (first == NULL) {
-        return refuse_spelling(p->name, name, err);
+        return resembles(p->name, name) ? refuse_spelling(p->name, name, err)
+                                        : 0;
     }
-    if (strcmp(p->value, first) != 0) {
+    if (strcmp(p->name, name) == 0 && strcmp(p->value, first) != 0) {
         return err_set(err, ERR_BAD_INPUT,
                        "%s: has two values; make a request for each", name);
     }

@@ -11,12 +11,16 @@
 struct err;
 struct request;
 
+/* Returns ERR_BAD_INPUT if the switch @name is on only in another spelling. */
+int admin_query_check_switch(const struct request *r, const char *name,
+                             struct err *err);
+
 /* Returns ERR_BAD_INPUT if a change asks for a dry run that its route would not
  * make. */
 int admin_query_check_dry_run(const struct request *r, struct err *err);
 
 /* Returns ERR_BAD_INPUT if one of @names, which NULL ends, is given with two
- * values or is spelt in another way, such as "versionId" for "version". */
+ * values or only in another spelling, such as "versionId" for "version". */
 int admin_query_check_selection(const struct request *r,
                                 const char *const *names, struct err *err);
 

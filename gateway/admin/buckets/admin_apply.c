@@ -363,8 +363,9 @@ static int apply_user(struct request *r, const char *name, struct err *err)
 
     if (policy != NULL && policy->kind != JSON_STRING &&
         policy->kind != JSON_NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "policy: must be a string with the text of the policy");
+        notices_add(r,
+                    "policy was ignored; it must be a string with the text of "
+                    "the policy");
     }
     rc = rc == 0 ? meta_user_spelling(r->store->meta, false, it.row, err) : rc;
     if (rc == 0 && strcmp(it.row + 1, name) != 0) {

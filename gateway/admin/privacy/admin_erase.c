@@ -424,6 +424,10 @@ static int check_selection(const struct request *r, const struct meta_erase *e,
     if (subject != NULL && subject[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT, "subject: is empty");
     }
+    if (e->selector == META_ERASE_VERSION &&
+        admin_query_check_switch(r, META_ERASE_HIDE_OLDER, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
     return admin_query_check_selection(
         r,
         STRINGS("bucket", "key", "version", "prefix", "field", "value",

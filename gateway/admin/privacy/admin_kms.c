@@ -354,8 +354,10 @@ int admin_master_key_set(struct request *r, struct err *err)
     }
     if (admin_switch_is_on(r, "disable") &&
         (admin_switch_is_on(r, "create") || admin_switch_is_on(r, "rotate"))) {
-        rc = err_set(err, ERR_BAD_INPUT, "disable: needs a request of its own");
-    } else if (admin_switch_is_on(r, "create")) {
+        notices_add(
+            r, "the key was not disabled; that needs a request of its own");
+    }
+    if (admin_switch_is_on(r, "create")) {
         rc = create_key(r, name, &number, &by, err);
     } else if (admin_switch_is_on(r, "rotate")) {
         rc = master_keys_add(r->store, name, true, &number, &by, err);

@@ -500,6 +500,27 @@ static int set_policy(struct request *r, struct asked *a,
     return identities_propose(r, err);
 }
 
+/* Returns true unless the user @name is known to have no policy of its own. */
+static bool may_have_policy(struct request *r, const char *name)
+{
+    struct meta_user user = {.policy = NULL};
+    struct iam_record record = {.path = ""};
+    char row[META_USER_MAX + 1];
+    struct err why = {{0}};
+    bool may = identities_find_user(r, name, row, &why) != 0 ||
+               meta_user_get(r->store->meta, row, &user, &why) != 0;
+
+    if (!may && user.policy != NULL) {
+        may =
+            user_row_is_account(row) ||
+            iam_record_read(user.policy, user.policy_len, &record, &why) != 0 ||
+            iam_list_find(&record.policies, USER_POLICIES_OWN) != NULL;
+    }
+    iam_record_free(&record);
+    meta_user_free(&user);
+    return may;
+}
+
 /* A program may send the body that created the user again, so a key in it is
  * only ignored. But a body with nothing else would remove the user's policy. */
 static int check_no_key(struct request *r, const struct asked *a,
@@ -509,7 +530,7 @@ static int check_no_key(struct request *r, const struct asked *a,
         return 0;
     }
     if (json_tree_member(r->body, "policy") == NULL && a->kind[0] == '\0' &&
-        !changes_attached(a)) {
+        !changes_attached(a) && may_have_policy(r, a->name)) {
         return err_set(err, ERR_BAD_INPUT, NO_KEY_CHANGED);
     }
     notices_add(r, NO_KEY_CHANGED);

@@ -97,6 +97,7 @@ def root(store):
 @pytest.mark.parametrize("query, named", [
     ("prefix=p/&value=ann", "value"), ("prefix=p/&field=&value=ann", "value"), ("field=who", "value"), ("subject=", "subject"),
     ("key=a&versionId=null", "versionId"), ("prefix=p/&Subject=ann", "Subject"), ("key=a&key=b", "key"),
+    ("key=a&version=null&hide_older", "hide_older"), ("start=1&dry-run", "no dry run"),
     ("prefix=p/&dry_run", "dry_run"), ("prefix=" + "p" * 1025, "too long")], ids=lambda text: text[:30])
 def test_an_erasure_leaves_out_no_part_of_its_selection(root, query, named):
     before = len(answer(root, "GET", "erasures")["erasures"])
@@ -106,7 +107,7 @@ def test_an_erasure_leaves_out_no_part_of_its_selection(root, query, named):
 
 
 def test_an_erasure_takes_parameters_that_select_nothing(root):
-    answer(root, "POST", "erasures?bucket=people&key=a&field=&value=&ticket=7")
+    answer(root, "POST", "erasures?bucket=people&key=a&field=&value=&ticket=7&bucket_id=7")
 
 
 def test_the_command_warns_of_a_subject_without_a_value(store, root):
@@ -157,7 +158,7 @@ def test_a_switch_that_does_not_follow_its_value_says_so(root, url, body, notice
 def test_a_second_change_in_a_request_is_not_dropped(root):
     answer(root, "POST", "audit?checkpoint&level=writes")
     assert answer(root, "GET", "audit?state")["level"] == "writes"
-    assert ask(root, "POST", "master-keys?name=b&create&disable").status == 400
+    assert "not disabled" in answer(root, "POST", "master-keys?name=b&create&disable")["notices"][0]
 
 
 def test_a_new_secret_does_not_remove_a_policy(root):
@@ -169,9 +170,23 @@ def test_a_new_secret_does_not_remove_a_policy(root):
     assert "key_policy" in answer(root, "POST", "keys", {"name": "leaked", "policy": user["policy"]})["notices"][-1]
 
 
-def test_a_declared_policy_that_is_no_text_is_refused(root):
-    reply = ask(root, "POST", "apply?user=declared", {"policy": json.loads(allowing("s3:GetObject"))})
-    assert reply.status == 400 and b"policy: must be" in reply.body
+@pytest.mark.parametrize("name, more", [("again", {}), ("member", {"account": "root"})])
+def test_an_update_with_a_key_is_refused_only_if_it_would_remove_a_policy(root, name, more):
+    user = {"name": name, "access_key": name.upper() + "KEY", "secret_key": "the-same-secret"}
+    answer(root, "POST", "users", user | more)
+    assert "changes no access key" in answer(root, "POST", "users?update", user)["notices"][-1]
+    answer(root, "POST", "users?update", {"name": name, "policy": allowing("s3:GetObject")})
+    assert ask(root, "POST", "users?update", user).status == 400
+
+
+@pytest.mark.parametrize("url", ["apply?user=checked&check", "apply?bucket=people", "users?import=group&check"])
+def test_a_request_that_changes_nothing_may_call_itself_a_dry_run(root, url):
+    answer(root, "POST", url + "&dry-run", {"name": "checked"})
+
+
+def test_a_declared_policy_that_is_no_text_gets_a_notice(root):
+    found = answer(root, "POST", "apply?user=declared", {"policy": json.loads(allowing("s3:GetObject"))})
+    assert "policy was ignored" in found["notices"][0]
 
 
 @pytest.mark.parametrize("more, sees", [((), False), (("s3:ListBucketVersions",), True)])
