@@ -31,6 +31,8 @@
 /* From this size on, a whole segment is at most a sixteenth of the spool. */
 #define HALVE_BELOW (16 * SPOOL_SEGMENT)
 #define PACK_MORE_MAX 4 /* each further segment means reading all again */
+/* In segments. A move cannot foresee what the newest segment will hold. */
+#define IN_VAIN_MAX 2
 #define MOVE_OBJECT_MAX (SPOOL_SEGMENT / 2)
 /* Segments from a movable object's part to its end. */
 #define MOVE_SPREAD_MAX 8
@@ -245,8 +247,45 @@ static uint32_t lightest(const struct spool *s, const struct spool_slot *slots,
     return best;
 }
 
+/* Packing a segment that is more than half full writes more than it frees. That
+ * pays only for records that would otherwise waste most of their blocks. */
+static bool has_small_records(const struct spool_slot *slot)
+{
+    return slot->weight <= (uint64_t)slot->live * (SPOOL_BLOCK / 2);
+}
+
+static bool is_worth_moving(const struct spool *s,
+                            const struct spool_slot *slot, uint64_t limit)
+{
+    return slot->weight <= limit &&
+           (slot->weight <= s->segment / 2 || has_small_records(slot));
+}
+
+/* Objects are shed for a move only if that frees a quarter of the segment. */
+static uint64_t shed_limit(const struct spool *s)
+{
+    return s->segment / 4 * 3;
+}
+
+/* Returns the bytes that a rehearsal has shed from segments which stay in use,
+ * but which a move could have freed. */
+static uint64_t shed_in_vain(const struct spool *s,
+                             const struct spool_slot *slots)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < s->slot_count; i++) {
+        if (slots[i].live > 0 && is_worth_moving(s, &slots[i], shed_limit(s))) {
+            bytes +=
+                smaller_u64(s->slots[i].weight - slots[i].weight, s->segment);
+        }
+    }
+    return bytes;
+}
+
 /* Returns how many objects must be shed to free a segment; 0 if none would be
- * freed. */
+ * freed, or only after much was shed in vain. That happens if the spool filled
+ * up under other rules, so that no move has prepared a segment. */
 static size_t cost_of_segment(struct spool *s, uint8_t class_id)
 {
     struct spool_slot *slots =
@@ -264,6 +303,9 @@ static size_t cost_of_segment(struct spool *s, uint8_t class_id)
         freed = slot != SPOOL_NONE && slots[slot].live == 0;
         count++;
     }
+    /* The last object may be a large one, which can only go as a whole. */
+    freed = freed && shed_in_vain(s, slots) <=
+                         (uint64_t)IN_VAIN_MAX * s->segment + e->stored_size;
     free(slots);
     return freed ? count : 0;
 }
@@ -401,20 +443,6 @@ static uint64_t segments_short(const struct spool *s, uint32_t slots_max)
     return wanted > slots_max ? wanted - slots_max : 0;
 }
 
-/* Packing a segment that is more than half full writes more than it frees. That
- * pays only for records that would otherwise waste most of their blocks. */
-static bool has_small_records(const struct spool_slot *slot)
-{
-    return slot->weight <= (uint64_t)slot->live * (SPOOL_BLOCK / 2);
-}
-
-static bool is_worth_moving(const struct spool *s,
-                            const struct spool_slot *slot, uint64_t limit)
-{
-    return slot->weight <= limit &&
-           (slot->weight <= s->segment / 2 || has_small_records(slot));
-}
-
 /* Adds further segments to a move of @weight while they fit. One full segment
  * is cheaper to write than several that are packed again and again, and it
  * keeps objects of one age together, which are shed together. */
@@ -468,8 +496,6 @@ void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
 {
     uint64_t wanted = segments_short(s, slots_max);
     uint64_t limit = s->segment - PACK_GAIN_MIN, weight = 0;
-    /* Objects are shed for a segment only if that frees a quarter of it. */
-    uint64_t shed_limit = s->segment / 4 * 3;
     const struct index_entry *e = NULL;
     struct spool_slot *slots;
     struct order order;
@@ -506,7 +532,7 @@ void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
             break;
         }
         sheds = true;
-        limit = limit < shed_limit ? limit : shed_limit;
+        limit = smaller_u64(limit, shed_limit(s));
         e = next;
         rehearse(s, &order, e, slots);
     }

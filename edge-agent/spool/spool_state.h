@@ -231,7 +231,8 @@ bool spool_can_move(uint64_t stored_size);
 uint64_t spool_weight(const struct index_entry *e);
 uint64_t spool_part_weight(const struct spool_part *p, uint64_t stored_size);
 /* Sheds an expired object, or as many as it takes to free a segment. Returns
- * false, with nothing shed, if those that give way to this class would not. */
+ * false, with nothing shed, if those that give way to this class would not, or
+ * only at the cost of several other segments' objects. */
 bool spool_shed_segment(struct spool *s, uint8_t class_id);
 /* Call when a segment is about to begin; @slots_max is how many there can be.
  * If it is the last free one, *@out receives the objects to move into it so

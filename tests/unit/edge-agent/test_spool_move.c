@@ -146,6 +146,43 @@ static void nothing_is_shed_in_vain(void **state)
     world_free(w);
 }
 
+/* The spool filled up under another rule, so nothing has moved out of its
+ * segments, and none is free. Only the newest has a single class. */
+static void an_unprepared_spool_keeps_its_lower_class(void **state)
+{
+    static const struct {
+        enum spool_full when_full;
+        uint8_t segments, reserved, class_id;
+    } rows[] = {{SPOOL_LOWEST, 8, 0, 9},
+                {SPOOL_LOWEST, 4, 0, 9},
+                {SPOOL_OLDEST, 8, 20, 1}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct world *w = world_new(1, SPOOL_REFUSE, 8);
+        struct spool_rules rules = {
+            .max_bytes = rows[i].segments * SPOOL_SEGMENT,
+            .max_objects = w->options.max_objects,
+            .when_full = rows[i].when_full,
+            .priority = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9},
+            .reserved[9] = rows[i].reserved};
+        world_open(w);
+        for (unsigned n = 0; n < 8 * 17; n++) { /* 17 fill a segment */
+            uint8_t class_id = n % 5 == 0 && n < 7 * 17 ? 9 : 1;
+            assert_int_equal(put_reading(w, class_id, 60000, true), 0);
+        }
+        spool_set_rules(w->spool, &rules);
+        assert_int_equal(put_reading(w, rows[i].class_id, 60000, true),
+                         ERR_FULL);
+        assert_int_equal(w->sheds, 0);
+        deliver(w, 5 * 17, true);
+        for (int n = 0; n < 100; n++) {
+            assert_int_equal(put_reading(w, rows[i].class_id, 60000, true), 0);
+        }
+        world_free(w);
+    }
+}
+
 static bool has_moved(const struct world *w)
 {
     for (int i = 0; i < FILES - 1; i++) {
@@ -325,6 +362,7 @@ int main(void)
         cmocka_unit_test(every_alarm_is_kept_and_the_spool_stays_full),
         cmocka_unit_test(small_readings_are_packed_before_any_is_refused),
         cmocka_unit_test(nothing_is_shed_in_vain),
+        cmocka_unit_test(an_unprepared_spool_keeps_its_lower_class),
         cmocka_unit_test(a_move_survives_cuts_kills_and_failures),
         cmocka_unit_test(a_stream_follows_an_object_that_moves),
         cmocka_unit_test(a_read_only_disk_is_read_and_nothing_is_shed),
