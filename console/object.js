@@ -16,7 +16,7 @@ import { undoNote } from "./undo.js";
 export const download = (bucket, key, versionId) => {
   const name = key.split("/").filter(Boolean).at(-1) ?? "object";
   h("a", { download: name, href: linkTo(bucket, key, 900, { versionId,
-    "response-content-disposition":
+    "response-content-encoding": "identity", "response-content-disposition":
       `attachment; filename*=UTF-8''${encodeURIComponent(name)}` }) }).click();
 };
 

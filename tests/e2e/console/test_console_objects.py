@@ -433,3 +433,19 @@ def test_json_sound_video_and_pdf_are_shown(page, store):
                                 "?.contentType") == "application/pdf", "the PDF viewer")
     assert page.run("return window.hurt") is None
     page.go("#/buckets")
+
+
+def downloaded(page, button, path):
+    page.driver.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(path.parent)})
+    page.press(button)
+    page.until(path.exists, "the file")
+    return path
+
+
+@pytest.mark.parametrize("body", [gzip.compress(b"stays packed"), b"GWSE\x01\x00" + bytes(99)], ids=["packed", "sealed"])
+def test_a_download_has_the_stored_bytes(page, store, tmp_path, body):
+    """A sealed object may carry the Content-Encoding of what is inside it."""
+    store.client().create_bucket(Bucket="encoded")
+    store.client().put_object(Bucket="encoded", Key="a.json.gz", Body=body, ContentEncoding="gzip")
+    page.go("#/object/encoded/a.json.gz")
+    assert downloaded(page, "Download", tmp_path / "a.json.gz").read_bytes() == body
