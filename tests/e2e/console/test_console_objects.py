@@ -449,3 +449,14 @@ def test_a_download_has_the_stored_bytes(page, store, tmp_path, body):
     store.client().put_object(Bucket="encoded", Key="a.json.gz", Body=body, ContentEncoding="gzip")
     page.go("#/object/encoded/a.json.gz")
     assert downloaded(page, "Download", tmp_path / "a.json.gz").read_bytes() == body
+
+
+def test_a_folder_that_a_search_has_found_is_archived_with_its_objects(page, store, tmp_path):
+    store.client().create_bucket(Bucket="sought")
+    for key in "trip/", "trip/a":
+        store.client().put_object(Bucket="sought", Key=key, Body=b"")
+    page.go("#/objects/sought")
+    page.find("input[type=search]").send_keys("t")
+    page.sees("trip/a")
+    page.press("Select trip/", "input")
+    assert zipfile.ZipFile(downloaded(page, "Download as ZIP", tmp_path / "sought.zip")).namelist() == ["trip/", "trip/a"]
