@@ -18,7 +18,7 @@ const ENCRYPTION = ["x-amz-server-side-encryption", "x-amz-server-side-encryptio
 
 // ---- one request with a body, and how far it is ----
 
-const put = (task, options, blob, onprogress) => retrying(task, () => new Promise((resolve, reject) => {
+const attempt = (task, options, blob, onprogress) => new Promise((resolve, reject) => {
   const { signal } = task;
   const request = new XMLHttpRequest();
   const { url, headers } = prepare("PUT", pathOf(task.bucket, task.key), options);
@@ -34,7 +34,15 @@ const put = (task, options, blob, onprogress) => retrying(task, () => new Promis
   };
   signal.throwIfAborted();
   signal.addEventListener("abort", abort);
-  request.send(blob);
+  request.send(blob.size > 0 ? blob : null); // reading an empty file cannot show a change
+});
+
+// A request with a file that has changed fails just like one without a network.
+const put = (task, ...more) => retrying(task, () => attempt(task, ...more).catch(async (error) => {
+  await task.file.slice(0, 1).text().catch(() => {
+    throw new Error("The file has changed or cannot be read.");
+  });
+  throw error;
 }));
 
 // Runs @work on all @items, a few at a time.

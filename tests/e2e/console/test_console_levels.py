@@ -147,3 +147,20 @@ def test_a_rule_with_only_transitions_says_what_it_does(page, store):
                        "</NoncurrentVersionTransition></Rule></LifecycleConfiguration>")
     page.press("Review")
     page.sees("All objects: move objects to COLD after 30 days; move old versions to COLD after 1 day.")
+
+
+def test_a_file_that_changes_during_its_upload_is_reported(page, store, tmp):
+    """The browser refuses to send it, and fails just as it does without a network."""
+    store.cli("mb", "s3://growing")
+    page.go("#/objects/growing")
+    page.driver.execute_cdp_cmd("Network.enable", {})
+    page.driver.execute_cdp_cmd("Network.setBlockedURLs", {"urls": ["*/growing/*"]})
+    try:
+        choose_file(page, tmp, "log", 10)
+        page.sees("Waiting for the server")
+        os.utime(os.path.join(tmp, "log"), (0, 0))
+    finally:
+        page.driver.execute_cdp_cmd("Network.setBlockedURLs", {"urls": []})
+    page.sees("log: The file has changed or cannot be read.")
+    page.press("Dismiss")
+    page.complaints()
