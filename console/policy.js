@@ -84,15 +84,19 @@ const who = (s) => either(s, "Principal", (p) => principals(p)
 const phraseOf = (s) => levelOf(s) ?? [...PHRASES].find(([list]) => means(s, list.split(",")))?.[1];
 /** @param {Statement} s */
 const what = (s) => phraseOf(s) ?? either(s, "Action", (actions) => listOf(actions).join(", "));
+/** @type {(name: string, i: number, names: string[]) => boolean} */
+const isFolded = (name, _, names) => names.includes(`${name}/*`);
 /** @param {Statement} s */
 const where = (s) => either(s, "Resource", (resources) => listOf(resources)
-  .filter((name, _, names) => !names.includes(`${name}/*`))
+  .filter((...item) => !isFolded(...item))
   .map((name) => String(name).replace(S3, "").replace(/^\*(\/\*)?$/, "all buckets")).join(", ")) +
   (s.Condition ? `, if ${Object.entries(s.Condition).flatMap(([test, keys]) =>
     Object.entries(keys ?? {}).map(([key, value]) => `${key} ${test} ${value}`)).join(" and ")}` : "");
-/** @param {Statement} s */
+/** Statements are compared by these words, so they name every resource. @param {Statement} s */
 const describe = (s) => `${who(s) || "They"} may ${s.Effect === "Deny" ? "not " : ""}${
-  phraseOf(s)?.replace(/^./, (c) => c.toLowerCase()) ?? `use ${what(s)}`} (${where(s)}).`;
+  phraseOf(s)?.replace(/^./, (c) => c.toLowerCase()) ?? `use ${what(s)}`} (${where(s)}).${
+  listOf(s.Resource).filter(isFolded)
+    .map((name) => ` This includes ${String(name).replace(S3, "")} itself.`).join("")}`;
 
 const COLUMNS = [["Effect"], ["Actions", "long"], ["Resources", "long"]];
 /** @param {Statement} s */
@@ -174,7 +178,8 @@ function build({ effect, users, level, buckets, prefix }, old, bucket) {
   const Principal = bucket && (names.includes("*") ? "*" : { AWS: names });
   const opens = effect === "Allow" && Principal === "*";
   const ownSid = old?.Sid === ANY_OWNER ? undefined : old?.Sid;
-  const Sid = ownSid ?? (opens ? ANY_OWNER : undefined);
+  const coversAll = opens && !(old && isPublic(old) && old.Sid !== ANY_OWNER);
+  const Sid = ownSid ?? (coversAll ? ANY_OWNER : undefined);
   const literal = prefix.replace(/[*?]/g, "${$&}");
   return statements(level, bucket ? [bucket] : namesIn(buckets), literal).map((s, i) =>
     ({ Sid: i === 0 ? Sid : undefined, ...s, Effect: effect, Principal,

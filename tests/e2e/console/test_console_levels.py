@@ -164,3 +164,31 @@ def test_a_file_that_changes_during_its_upload_is_reported(page, store, tmp):
     page.sees("log: The file has changed or cannot be read.")
     page.press("Dismiss")
     page.complaints()
+
+
+def put_statement(store, bucket, **statement):
+    store.cli("mb", f"s3://{bucket}")
+    store.client().put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Resource": f"arn:aws:s3:::{bucket}/*", **statement}]}))
+
+
+def test_a_permission_for_objects_does_not_spread_to_the_bucket_unseen(page, store):
+    put_statement(store, "inside", Principal="*", Action="s3:*")
+    page.go("#/bucket/inside")
+    page.press("Edit permission 1")
+    page.find("dialog")
+    assert "as JSON" in page.text("dialog")  # the form would add the bucket
+    page.run("const field = document.querySelector('[name=document]');"
+             "field.value = field.value.replace(/(\"arn:[^/]*)\\/\\*\"/, '[$&, $1\"]')")
+    page.press("Review")
+    page.sees("This includes inside itself.")
+    page.sees("Make this bucket public?")
+    page.run("document.querySelectorAll('dialog').forEach((d) => d.close())")
+
+
+def test_an_edited_permission_does_not_spread_to_the_objects_of_other_accounts(page, store):
+    put_statement(store, "mixed", Principal="*", Action="s3:GetObject")
+    page.go("#/bucket/mixed")
+    page.press("Edit permission 1")
+    page.save()
+    assert "GodwitAnyOwner" not in store.client().get_bucket_policy(Bucket="mixed")["Policy"]
