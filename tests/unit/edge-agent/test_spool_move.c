@@ -171,6 +171,7 @@ static void an_unprepared_spool_keeps_its_lower_class(void **state)
             uint8_t class_id = n % 5 == 0 && n < 7 * 17 ? 9 : 1;
             assert_int_equal(put_reading(w, class_id, 60000, true), 0);
         }
+        assert_int_equal(spool_end_segment(w->spool, NULL), 0);
         spool_set_rules(w->spool, &rules);
         assert_int_equal(put_reading(w, rows[i].class_id, 60000, true),
                          ERR_FULL);
