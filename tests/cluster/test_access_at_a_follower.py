@@ -7,6 +7,7 @@ A server that stood still during a change must apply it to the requests that hav
 import functools
 import json
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -15,6 +16,7 @@ from rig.access.users import code
 from rig.cluster.cluster import ACCESS, SECRET, Cluster, why_not
 from rig.s3.queued import answers_on_waking
 from rig.s3.s3http import S3
+from rig.s3.sigv4 import uri_encode
 from rig.util import eventually
 
 pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
@@ -99,6 +101,20 @@ def test_the_other_servers_have_a_change_when_it_is_answered(cluster, follower, 
         assert app.put(bucket, "secret", b"text").headers.get("x-amz-server-side-encryption") == "AES256"
         iam.delete_access_key(**user, AccessKeyId=key["AccessKeyId"])
         assert app.put(bucket, "late").code == "InvalidAccessKeyId"
+
+
+def test_tags_that_are_added_at_once_at_all_servers_stay(cluster, follower):
+    def add(key):
+        return cluster.members[key % 3].raw().request(
+            "POST", path="/v20180820/tags/" + uri_encode("arn:aws:s3:::photos", safe="/"),
+            headers={"x-amz-account-id": "123456789012"},
+            body=(f"<TagResourceRequest><Tags><Tag><Key>{key}</Key><Value/></Tag></Tags>"
+                  "</TagResourceRequest>").encode()).status
+
+    with ThreadPoolExecutor(6) as pool:
+        assert set(pool.map(add, range(24))) == {204}
+    tags = client("s3", follower, ACCESS, SECRET).get_bucket_tagging(Bucket="photos")["TagSet"]
+    assert len(tags) == 24
 
 
 def test_the_last_user_of_a_file_waits_for_the_changes_of_all(cluster, follower):

@@ -11,14 +11,20 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
+#include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/buckets/command_record.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_tags.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
+#include "store/remotes/sites/site_group.h"
 #include "store/store.h"
 
 #define TAGS S3_CONTROL_PATH "tags/"
 #define XMLNS "http://awss3control.amazonaws.com/doc/2018-08-20/"
+#define TRIES_MAX                                              \
+    100 /* each one fails only because another change succeeds \
+         */
 
 /* The bucket of arn:aws:s3:::NAME or arn:aws:s3:REGION:ACCOUNT:bucket/NAME. */
 static bool take_bucket(struct request *r, const char *escaped)
@@ -72,8 +78,10 @@ bool s3_control_target(struct request *r)
 
 /* ---- the operations ---- */
 
-/* False: a reply was made. s3_tags_free. */
-static bool read_tags(struct request *r, struct s3_tags *out)
+/* Appends the stored document to @stored, unless that is NULL. Returns false if
+ * an error reply was sent. Free @out with s3_tags_free. */
+static bool read_tags(struct request *r, struct s3_tags *out,
+                      struct buf *stored)
 {
     struct meta_bucket bucket = {0};
     const struct meta_config *c = &bucket.config[META_CONFIG_TAGGING];
@@ -86,11 +94,17 @@ static bool read_tags(struct request *r, struct s3_tags *out)
     if (c->value != NULL) {
         e = s3_tags_read(c->value, c->len, S3_TAGS_BUCKET_MAX, out, &err);
     }
+    if (c->value != NULL && stored != NULL) {
+        buf_append(stored, c->value, c->len);
+    }
     meta_bucket_free(&bucket);
     return e == S3_OK || reply_refuse(r, e, "%s", err.text);
 }
 
-static void write_tags(struct request *r, const struct s3_tags *t)
+/* Returns false, without a reply, if the bucket no longer has the document
+ * @read. */
+static bool write_tags(struct request *r, const struct s3_tags *t,
+                       const struct buf *read)
 {
     struct buf value = {0};
     struct err err = {{0}};
@@ -99,12 +113,19 @@ static void write_tags(struct request *r, const struct s3_tags *t)
     if (t->count > 0) {
         s3_tags_write(t, &value);
     }
-    rc = request_configure(r, r->bucket, META_CONFIG_TAGGING,
-                           bytes_of_buf(&value), &err);
-    if (request_ok(r, rc, &err)) {
+    buf_clear(&r->command);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(r->bucket),
+            .kind = META_CONFIG_TAGGING, .value = bytes_of_buf(&value));
+    buf_free(&value);
+    if (meta_format(r->store->meta) >= META_FORMAT_REPLACES) {
+        command_config_replaces(&r->command, bytes_of_buf(read));
+    }
+    rc = request_propose_wait(r, NULL, &err);
+    if (rc != ERR_PRECONDITION && request_ok(r, rc, &err)) {
+        site_record_setting(r->store, r->bucket, META_CONFIG_TAGGING);
         reply(r, 204);
     }
-    buf_free(&value);
+    return rc != ERR_PRECONDITION;
 }
 
 void s3_list_tags_for_resource(struct request *r)
@@ -112,7 +133,7 @@ void s3_list_tags_for_resource(struct request *r)
     struct s3_tags tags = {0};
     struct buf *b;
 
-    if (!read_tags(r, &tags)) {
+    if (!read_tags(r, &tags, NULL)) {
         return;
     }
     b = reply_document(r, 200);
@@ -124,9 +145,68 @@ void s3_list_tags_for_resource(struct request *r)
     s3_tags_free(&tags);
 }
 
-/* Those of the body, and those that are there and have other keys. */
-static enum s3_error merge(struct request *r, const struct s3_tags *there,
-                           struct s3_tags *out, struct err *err)
+/* Writes to @out the tags @added, and those @there that have other keys. If
+ * @added is NULL, it leaves out those that the request names instead. */
+static enum s3_error merge(struct request *r, const struct s3_tags *added,
+                           const struct s3_tags *there, struct s3_tags *out,
+                           struct err *err)
+{
+    enum s3_error e = S3_OK;
+
+    for (size_t i = 0; added != NULL && i < added->count && e == S3_OK; i++) {
+        e = s3_tags_add(out, &added->list[i], S3_TAGS_BUCKET_MAX, err);
+    }
+    for (size_t i = 0; i < there->count && e == S3_OK; i++) {
+        const char *key = there->list[i].key;
+        if (added != NULL ? s3_tags_value(added, key) == NULL
+                          : !request_param_has(r, "tagKeys", key)) {
+            e = s3_tags_add(out, &there->list[i], S3_TAGS_BUCKET_MAX, err);
+        }
+    }
+    return e;
+}
+
+/* Returns false, without a reply, if another change has come first. */
+static bool change_once(struct request *r, const struct s3_tags *added)
+{
+    struct s3_tags there = {0}, tags = {0};
+    struct buf read = {0};
+    struct err err = {{0}};
+    bool is_answered = true;
+
+    if (read_tags(r, &there, &read)) {
+        enum s3_error e = merge(r, added, &there, &tags, &err);
+        if (e == S3_OK) {
+            is_answered = write_tags(r, &tags, &read);
+        } else {
+            reply_error(r, e, "%s", err.text);
+        }
+    }
+    s3_tags_free(&there);
+    s3_tags_free(&tags);
+    buf_free(&read);
+    return is_answered;
+}
+
+/* The catalogue replaces a bucket's tags as a whole. This server's changes take
+ * turns, so that only those of other servers make one start again. */
+static void change(struct request *r, const struct s3_tags *added)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    bool is_answered = false;
+
+    pthread_mutex_lock(&mutex);
+    for (int i = 0; i < TRIES_MAX && !is_answered; i++) {
+        is_answered = change_once(r, added);
+    }
+    pthread_mutex_unlock(&mutex);
+    if (!is_answered) {
+        reply_error(r, S3_SlowDown, "the bucket's tags keep changing");
+    }
+}
+
+static enum s3_error read_body(struct request *r, struct s3_tags *out,
+                               struct err *err)
 {
     struct s3_node *root;
     enum s3_error e = S3_MalformedXML;
@@ -141,67 +221,28 @@ static enum s3_error merge(struct request *r, const struct s3_tags *there,
     }
     s3_tree_free(root);
     s3_values_tags(s3_effect_of(r), KEY_REQUEST_TAG, KEY_TAG_KEYS, out);
-    for (size_t i = 0; i < there->count && e == S3_OK; i++) {
-        if (s3_tags_value(out, there->list[i].key) == NULL) {
-            e = s3_tags_add(out, &there->list[i], S3_TAGS_BUCKET_MAX, err);
-        }
-    }
     return e;
-}
-
-static void add_tags(struct request *r)
-{
-    struct s3_tags there = {0}, tags = {0};
-    struct err err = {{0}};
-    enum s3_error e;
-
-    if (!read_tags(r, &there)) {
-        return;
-    }
-    e = merge(r, &there, &tags, &err);
-    if (e != S3_OK) {
-        reply_error(r, e, err.text[0] != '\0' ? "%s" : NULL, err.text);
-    } else if (s3_require_effect(r)) {
-        write_tags(r, &tags);
-    }
-    s3_tags_free(&there);
-    s3_tags_free(&tags);
-}
-
-static void remove_tags(struct request *r)
-{
-    struct s3_tags there = {0}, tags = {0};
-
-    if (!read_tags(r, &there)) {
-        return;
-    }
-    for (size_t i = 0; i < there.count; i++) {
-        if (!request_param_has(r, "tagKeys", there.list[i].key)) {
-            s3_tags_add(&tags, &there.list[i], S3_TAGS_BUCKET_MAX, NULL);
-        }
-    }
-    write_tags(r, &tags);
-    s3_tags_free(&there);
-    s3_tags_free(&tags);
-}
-
-/* The catalogue replaces a bucket's tags as a whole, so two changes must not
- * start from the same tags. */
-static void change_alone(struct request *r, void (*change)(struct request *r))
-{
-    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-
-    pthread_mutex_lock(&mutex);
-    change(r);
-    pthread_mutex_unlock(&mutex);
 }
 
 void s3_tag_resource(struct request *r)
 {
-    change_alone(r, add_tags);
+    struct s3_tags added = {0};
+    struct err err = {{0}};
+    enum s3_error e;
+
+    if (!request_bucket(r, NULL)) {
+        return;
+    }
+    e = read_body(r, &added, &err);
+    if (e != S3_OK) {
+        reply_error(r, e, err.text[0] != '\0' ? "%s" : NULL, err.text);
+    } else if (s3_require_effect(r)) {
+        change(r, &added);
+    }
+    s3_tags_free(&added);
 }
 
 void s3_untag_resource(struct request *r)
 {
-    change_alone(r, remove_tags);
+    change(r, NULL);
 }
