@@ -82,6 +82,26 @@ static bool is_of_name(uint8_t c)
     return isalnum(c) || c > 127 || (c != '\0' && strchr("-_./=<>", c) != NULL);
 }
 
+/* Returns true if a name has begun before @at, in the same JSON string or XML
+ * element. It may then contain any character. */
+static bool follows_a_name(const struct buf *b, const uint8_t *at)
+{
+    const uint8_t *value = at;
+    size_t len;
+
+    while (value > b->data && value[-1] != '"' && value[-1] != '>') {
+        value--;
+    }
+    len = (size_t)(at - value);
+    if (memchr(value, '/', len) != NULL ||
+        memmem(value, len, ":::", 3) != NULL) {
+        return true;
+    }
+    /* In XML, only an ARN names an account. */
+    return value > b->data && value[-1] == '>' &&
+           (len < 4 || memcmp(value, "arn:", 4) != 0);
+}
+
 /* Returns true if the @len bytes at @at belong to the name of a bucket, a key
  * or a tag, which is the same at all sites. An id that names an account is a
  * whole JSON value, or a whole field of an ARN. */
@@ -89,9 +109,9 @@ static bool is_in_name(const struct buf *b, const uint8_t *at, size_t len)
 {
     size_t before = (size_t)(at - b->data);
 
-    return (before > 0 && is_of_name(at[-1])) ||
+    return (before > 0 && (is_of_name(at[-1]) || at[-1] == '*')) ||
            (before + len < b->len && is_of_name(at[len])) ||
-           (before >= 3 && memcmp(at - 3, ":::", 3) == 0);
+           follows_a_name(b, at);
 }
 
 static void replace_text(struct buf *b, const char *from, const char *to,

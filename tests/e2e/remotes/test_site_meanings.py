@@ -9,6 +9,7 @@ import struct
 import boto3
 import pytest
 
+from rig.access.users import code
 from rig.remotes.site_group import Site, wait_until_synced
 from rig.util import eventually
 
@@ -40,22 +41,22 @@ def policy(resource, **more):
 def test_an_account_id_is_translated_only_where_it_names_the_account(sites):
     a, b = sites
     number = account(a)
-    bucket = f"state-{number}"
+    bucket, prefix = f"state-{number}", f"{number} x:{number}:"
 
     def text(site):
-        return policy(f"{bucket}/{number}/*",
+        return policy(f"{bucket}/{number}/*{number}*/arn:aws:iam::{number}:root",
                       Principal={"AWS": [account(site), f"arn:aws:iam::{account(site)}:root"]})
 
     a.s3.create_bucket(Bucket=bucket)
     a.s3.put_bucket_policy(Bucket=bucket, Policy=text(a))
     a.s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [
-        {"Status": "Enabled", "Filter": {"Prefix": number}, "Expiration": {"Days": 1}}]})
+        {"Status": "Enabled", "Filter": {"Prefix": prefix}, "Expiration": {"Days": 1}}]})
     b.join(a)
     wait_until_synced(a, b)
     for site in sites:
         assert site.s3.get_bucket_policy(Bucket=bucket)["Policy"] == text(site)
         assert site.s3.get_bucket_lifecycle_configuration(
-            Bucket=bucket)["Rules"][0]["Filter"] == {"Prefix": number}
+            Bucket=bucket)["Rules"][0]["Filter"] == {"Prefix": prefix}
 
 
 def test_an_item_of_an_earlier_release_is_taken_for_no_local_change(sites):
