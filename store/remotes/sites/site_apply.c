@@ -199,8 +199,15 @@ static int apply_account(struct change *c)
     return run(c);
 }
 
-/* Fields that have changed later here stay. The next comparison then finds a
- * local change, which goes to the other sites. */
+static bool is_revoked(const struct change *c)
+{
+    return site_ledger_revocation(c->present, &c->state->present,
+                                  &c->state->stored) != NULL;
+}
+
+/* Fields that have changed later here stay, and so does what blocks the keys
+ * that a namesake inherits. The next comparison then finds a local change,
+ * which goes to the other sites. */
 static int put_principal(struct change *c, enum command_type type)
 {
     struct command_user_put put = {.name = bytes_of(c->name.at[0]),
@@ -213,7 +220,10 @@ static int put_principal(struct change *c, enum command_type type)
         site_import(c->store, c->present, &own);
         put.mode = COMMAND_PUT_REPLACE;
         put.read = bytes_at(own.data + 1, own.len - 1);
-        if (iam_merge((const char *)put.read.p, c->bytes, &merged)) {
+        if (iam_merge((const char *)put.read.p, c->bytes, &merged) ||
+            (!is_revoked(c) &&
+             site_keep_blocks((const char *)put.read.p, c->bytes, c->now_ms,
+                              &merged))) {
             put.policy = bytes_of_buf(&merged);
         }
     }
@@ -225,10 +235,7 @@ static int put_principal(struct change *c, enum command_type type)
 
 static int apply_user(struct change *c)
 {
-    const struct site_state *s = c->state;
-
-    if (!c->wanted ||
-        site_ledger_revocation(c->present, &s->present, &s->stored) != NULL) {
+    if (!c->wanted || is_revoked(c)) {
         int rc = follow_mentions(c, c->present);
         if (rc != 0) {
             return rc;

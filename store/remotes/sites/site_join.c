@@ -305,7 +305,7 @@ struct joining {
     struct site_items there;
     struct site_items first;   /* to be stored; plan ends it with this site */
     struct site_items renamed; /* site_renames_join has dealt with them */
-    /* The two have been in one group, so equal names mean the same user. */
+    /* The two have been in one group, so their ledgers bind both. */
     bool returns;
     struct json_writer *answer;
 };
@@ -355,17 +355,16 @@ static bool ends_there(const struct joining *j, const struct site_item *item)
            site_ledger_revocation(item, &j->there, &j->here.present) != NULL;
 }
 
-static const char *setting_name(uint64_t kind)
+/* Returns true if the two clusters have made @own and @theirs independently.
+ * Among former sites, only different ids show that. */
+static bool are_namesakes(const struct joining *j, const struct site_item *own,
+                          const struct site_item *theirs)
 {
-    switch (kind) {
-#define X(name, value) \
-    case value:        \
-        return #name;
-        META_CONFIG_TABLE(X)
-#undef X
-        default:
-            return "(unknown to this version)";
+    if (!j->returns) {
+        return true;
     }
+    return site_same_id(own, own) && !site_same_id(own, theirs) &&
+           !ends_here(j, own->name) && !ends_there(j, theirs);
 }
 
 /* Refuses an item that belongs to somebody else here, or grants other rights.
@@ -397,7 +396,7 @@ static int judge_item(const struct joining *j, const struct site_item *item,
         }
         site_fields_free(&value);
         site_fields_free(&own_value);
-    } else if (own != NULL && !j->returns) {
+    } else if (own != NULL && are_namesakes(j, own, item)) {
         rc = site_judge_namesake(own, item, err);
     }
     meta_bucket_free(&bucket);
@@ -521,41 +520,6 @@ static int merge_ledgers(struct joining *j, struct err *err)
     return rc;
 }
 
-/* A bucket that both clusters have must have the same settings in both, apart
- * from its tags. One's lifecycle rules or policy would otherwise delete or
- * publish the other's objects. */
-static int judge_settings(const struct joining *j, const struct site_items *of,
-                          struct err *err)
-{
-    int rc = 0;
-
-    for (size_t i = 0; i < of->count && rc == 0; i++) {
-        const char *setting = of->list[i].name;
-        struct site_fields name;
-        uint64_t kind = 0;
-        char *bucket;
-        if (site_kind_of(setting) != SITE_SETTING ||
-            site_digest(site_find(&j->here.present, setting)) ==
-                site_digest(site_find(&j->there, setting))) {
-            continue;
-        }
-        site_split_name(setting, &name);
-        text_u64(name.at[2], &kind);
-        bucket = mem_printf("bucket\n%s\n%s", name.at[0], name.at[1]);
-        if (kind != META_CONFIG_TAGGING &&
-            site_find(&j->here.present, bucket) != NULL &&
-            site_digest(site_find(&j->there, bucket)) != 0) {
-            rc = err_set(err, ERR_PRECONDITION,
-                         "bucket %s: its setting %s differs between the two "
-                         "clusters; make it the same in both first",
-                         name.at[0], setting_name(kind));
-        }
-        free(bucket);
-        site_fields_free(&name);
-    }
-    return rc;
-}
-
 /* Where both have an item, the group's value wins, unless this cluster returns
  * with a later change. A bucket that the group has deleted and this cluster has
  * counts as new. The group sends all other items later. */
@@ -640,8 +604,9 @@ static int plan(struct joining *j, struct err *err)
             take_item(j, item);
         }
     }
-    rc = rc == 0 ? judge_settings(j, &j->here.present, err) : rc;
-    rc = rc == 0 ? judge_settings(j, &j->there, err) : rc;
+    if (rc == 0) {
+        rc = site_judge_settings(&j->here.present, &j->there, err);
+    }
     if (members == 0) {
         struct site site;
         site_make(j->cluster, j->asked.url, j->asked.region, now_ms, &j->first);

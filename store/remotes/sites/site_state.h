@@ -230,11 +230,20 @@ bool site_item_blocks_sse_c(const struct site_item *item);
 
 /* ---- site_namesakes.c ---- */
 
-/* At a first join, a group, a role or a managed policy of this cluster gives
- * way to its namesake, and whoever has it gets the namesake's rights. Returns
- * ERR_PRECONDITION if those differ. */
+/* At a join, a user, a group, a role or a managed policy of this cluster gives
+ * way to its namesake. Returns ERR_PRECONDITION if somebody would get other
+ * rights by that, apart from a user's own policies. */
 int site_judge_namesake(const struct site_item *own,
                         const struct site_item *theirs, struct err *err);
+/* If the record @theirs is a namesake's, and lacks the inactive keys or the
+ * disabled state of @own, this writes it with those to the empty @out, and
+ * returns true. */
+bool site_keep_blocks(const char *own, const char *theirs, uint64_t now_ms,
+                      struct buf *out);
+/* Returns ERR_PRECONDITION if a bucket of both clusters differs in a setting.
+ */
+int site_judge_settings(const struct site_items *here,
+                        const struct site_items *there, struct err *err);
 
 /* ---- site_apply.c ---- */
 

@@ -123,3 +123,55 @@ def test_all_keys_of_the_group_end_although_its_remote_is_in_use(sites):
     stays.cli("site", "leave", other, "--force")
     eventually(lambda: b"GODWITSITE" not in stays.cli("key", "ls").stdout, timeout=20)
     eventually(lambda: f"site-{other} is still used" in stays.server.log())
+
+
+def add_inactive_key(site, user):
+    key = iam(site).create_access_key(UserName=user)["AccessKey"]
+    iam(site).update_access_key(UserName=user, AccessKeyId=key["AccessKeyId"], Status="Inactive")
+    return key["AccessKeyId"], key["SecretAccessKey"]
+
+
+def test_a_join_lifts_no_restriction_of_a_user_or_a_role(sites):
+    """Policies can know both by their paths, and a role by its tags."""
+    a, b = sites
+    for site, team in ((a, "red"), (b, "blue")):
+        iam(site).create_user(UserName="ann", Path=f"/{team}/")
+        iam(site).create_role(
+            RoleName="job", Tags=[{"Key": "team", "Value": team}],
+            AssumeRolePolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [{
+                "Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": account(site)}}]}))
+    key = add_inactive_key(b, "ann")
+    assert b"ann has different paths" in b.join(a, check=False).stderr
+    iam(b).update_user(UserName="ann", NewPath="/red/")
+    assert b"delete those keys" in b.join(a, check=False).stderr
+    iam(b).delete_access_key(UserName="ann", AccessKeyId=key[0])
+    assert b"job grants different rights" in b.join(a, check=False).stderr
+    iam(b).tag_role(RoleName="job", Tags=[{"Key": "team", "Value": "red"}])
+    b.join(a)
+
+
+def test_a_site_that_returns_has_its_new_namesakes_compared(sites):
+    a, b = sites
+    b.join(a)
+    wait_until_synced(a, b)
+    b.cli("site", "leave")
+    eventually(lambda: not a.sites())
+    for site, resource in ((a, "*"), (b, "own/*")):
+        iam(site).create_policy(PolicyName="app", PolicyDocument=policy(resource))
+    assert b"app grants different rights" in b.join(a, check=False).stderr
+
+
+def test_a_key_stays_inactive_when_its_user_gives_way_to_a_namesake(sites):
+    """Each site has such a key, so it does not matter whose user wins."""
+    a, b = sites
+    b.join(a)
+    wait_until_synced(a, b)
+    a.line.down = b.line.down = True
+    keys = []
+    for site in sites:
+        iam(site).create_user(UserName="ann")
+        keys.append(add_inactive_key(site, "ann"))
+    a.line.down = b.line.down = False
+    wait_until_synced(a, b)
+    assert {code(site.server.client(*key).list_buckets)
+            for site in sites for key in keys} == {"InvalidAccessKeyId"}
