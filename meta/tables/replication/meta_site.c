@@ -68,6 +68,18 @@ int meta_site_has(struct meta *m, const char *name, bool *has, struct err *err)
     return query_close(&q);
 }
 
+int meta_site_is_later(struct meta *m, const struct site_item *item, bool *is,
+                       struct err *err)
+{
+    struct query q =
+        meta_query(meta_first(m), err,
+                   SQL("SELECT 1 FROM site_item WHERE name = ?1 AND stamp > ?2",
+                       STRING(item->name), U64(item->stamp)));
+
+    *is = query_next(&q);
+    return query_close(&q);
+}
+
 int meta_site_present(struct meta *m, struct site_items *out, struct err *err)
 {
     return read_items(meta_query(meta_first(m), err, PRESENT), false, out);

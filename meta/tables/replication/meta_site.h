@@ -20,6 +20,9 @@ struct meta_db;
 int meta_site_items(struct meta *m, struct site_items *out, struct err *err);
 /* Sets *@has if the item @name is stored, and not as deleted. */
 int meta_site_has(struct meta *m, const char *name, bool *has, struct err *err);
+/* Sets *@is if the stored item with the name of @item has a later stamp. */
+int meta_site_is_later(struct meta *m, const struct site_item *item, bool *is,
+                       struct err *err);
 
 /* Describes the buckets, users, groups and keys that now exist in this cluster,
  * as a list of items (name and value pairs). All items are read from one

@@ -8,7 +8,9 @@
 #include "base/text.h"
 #include "meta/command/command_decode.h"
 #include "meta/meta.h"
+#include "meta/tables/buckets/command_record.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/command_account.h"
 #include "meta/tables/users/meta_user.h"
 #include "meta/tables/users/revocation.h"
@@ -455,6 +457,54 @@ static int judge_setting(struct change *c, uint64_t *kind)
     return check_bucket_stays(c);
 }
 
+/* Returns true if @now is still the value that the comparison has found. Both
+ * are imported, because an export may change the spelling of a value. */
+static bool is_as_compared(const struct change *c,
+                           const struct meta_config *now)
+{
+    struct site_item item = {.name = c->item->name};
+    struct buf fresh = {0}, compared = {0};
+    bool same;
+
+    if (now->len == 0 || c->present == NULL) {
+        return now->len == 0 && c->present == NULL;
+    }
+    buf_char(&item.value, '+');
+    buf_append(&item.value, now->value, now->len);
+    site_import(c->store, &item, &fresh);
+    site_import(c->store, c->present, &compared);
+    same = fresh.len == compared.len &&
+           memcmp(fresh.data, compared.data, fresh.len) == 0;
+    buf_free(&item.value);
+    buf_free(&fresh);
+    buf_free(&compared);
+    return same;
+}
+
+/* A request that has come since the comparison is later than the item, even if
+ * it has changed only the stamp. */
+static int put_setting(struct change *c, const struct meta_bucket *bucket,
+                       enum meta_config_kind kind)
+{
+    const struct meta_config *now = &bucket->config[kind];
+    bool is_outdated;
+    int rc = meta_site_is_later(c->store->meta, c->item, &is_outdated, c->err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (is_outdated || !is_as_compared(c, now)) {
+        return err_set(c->err, ERR_BUSY,
+                       "the setting has just been changed again");
+    }
+    COMMAND(&c->command, BUCKET_CONFIG, .bucket = bytes_of(bucket->name),
+            .kind = kind, .value = bytes_at(c->bytes, c->len));
+    if (meta_format(c->store->meta) >= META_FORMAT_REPLACES) {
+        command_config_replaces(&c->command, bytes_at(now->value, now->len));
+    }
+    return run(c);
+}
+
 static int apply_setting(struct change *c)
 {
     struct meta_bucket bucket = {0};
@@ -474,10 +524,7 @@ static int apply_setting(struct change *c)
         rc = site_keep_versions(c->store, &bucket, c->err);
     }
     if (rc == 0) {
-        COMMAND(&c->command, BUCKET_CONFIG, .bucket = bytes_of(bucket.name),
-                .kind = (enum meta_config_kind)kind,
-                .value = bytes_at(c->bytes, c->len));
-        rc = run(c);
+        rc = put_setting(c, &bucket, (enum meta_config_kind)kind);
     }
     meta_bucket_free(&bucket);
     return rc;

@@ -5,6 +5,7 @@ Method: two new stores with different roots for each test.
 """
 import json
 import struct
+from concurrent.futures import ThreadPoolExecutor
 
 import boto3
 import pytest
@@ -175,3 +176,28 @@ def test_a_key_stays_inactive_when_its_user_gives_way_to_a_namesake(sites):
     wait_until_synced(a, b)
     assert {code(site.server.client(*key).list_buckets)
             for site in sites for key in keys} == {"InvalidAccessKeyId"}
+
+
+def test_an_arriving_setting_never_replaces_a_later_one(sites):
+    """The later one is made while the site works through the buckets before it."""
+    a, b = sites
+    names = [f"bucket-{n:02}" for n in range(40)]
+    for name in names:
+        a.s3.create_bucket(Bucket=name)
+    b.join(a)
+    wait_until_synced(a, b)
+    b.line.down = True
+    for name in names:
+        a.s3.put_bucket_policy(Bucket=name, Policy=policy(f"{name}/earlier", Principal="*"))
+    b.line.down = False
+    raw, query = b.server.raw(), {"policy": ""}
+    eventually(lambda: raw.request("GET", names[0], query=query).status == 200, every=0)
+    later = policy(f"{names[30]}/later", Principal="*").encode()
+    assert raw.request("PUT", names[30], query=query, body=later).status == 204
+    assert raw.request("DELETE", names[31], query=query).status == 204
+    with ThreadPoolExecutor(1) as pool:
+        synced = pool.submit(wait_until_synced, a, b)
+        while not synced.done():
+            assert raw.request("GET", names[30], query=query).body == later
+            assert raw.request("GET", names[31], query=query).status == 404
+    synced.result()
