@@ -537,7 +537,9 @@ static void on_ready(struct loop_fd *f, uint32_t events)
     ssize_t n;
 
     CHECK_OBJ(c, EXCHANGE_MAGIC);
-    if ((events & (EPOLLHUP | EPOLLERR)) != 0) {
+    /* What a peer has sent before it left is still read, up to an answer. */
+    if ((events & (EPOLLHUP | EPOLLERR)) != 0 &&
+        ((events & EPOLLIN) == 0 || c->phase == ANSWER || c->phase == WRITE)) {
         break_connection(c);
         return;
     }

@@ -9,6 +9,7 @@ import io
 import os
 import re
 import shutil
+import socket
 import zlib
 
 import boto3
@@ -298,3 +299,14 @@ def test_a_read_unfolds_little_at_a_time(make_agent):
     before = peak()
     assert a.ask("GET", "/bucket/zeros", None, {"Range": "bytes=0-3"})[1] == bytes(4)
     assert peak() - before < 16 * MIB
+
+
+def test_a_sender_that_has_left_the_socket_is_heard_to_the_end(make_agent):
+    a = make_agent()
+    a.freeze()
+    for name, length, size in ("cut", 100_000, 90_000), ("large", 100_000, 100_000), ("small", 1, 1):
+        with socket.socket(socket.AF_UNIX) as s:
+            s.connect(os.path.join(a.data, "socket"))
+            s.sendall(f"PUT /bucket/{name} HTTP/1.1\r\nHost: agent\r\nContent-Length: {length}\r\n\r\n".encode() + bytes(size))
+    a.thaw()
+    util.eventually(lambda: a.keys("bucket") == ["large", "small"], timeout=20)
