@@ -608,16 +608,15 @@ static void add_connection(struct http_server *s, int fd)
     loop_add_fd(s->loop, &c->fd, c->events);
 }
 
-/* Senders need not wait for the answer to a PUT, which a commit delay can hold
- * back for an hour. The object is stored without its connection. Returns false
- * if no such sender has left. */
+/* A commit delay or a slow link can hold an answer back for hours, and clients
+ * do not wait so long. An object is stored without its connection. Returns
+ * false if no such client has left. */
 static bool drop_deserted(struct http_server *s)
 {
     LIST_EACH (node, &s->connections) {
         struct connection *c = LIST_OF(node, struct connection, node);
 
-        if (c->phase == ANSWER && c->ended &&
-            strcmp(c->x.head.method, "PUT") == 0) {
+        if (c->phase == ANSWER && c->ended) {
             break_connection(c);
             return true;
         }

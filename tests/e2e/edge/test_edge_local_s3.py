@@ -9,6 +9,7 @@ import io
 import os
 import re
 import shutil
+import signal
 import socket
 import zlib
 
@@ -310,3 +311,16 @@ def test_a_sender_that_has_left_the_socket_is_heard_to_the_end(make_agent):
             s.sendall(f"PUT /bucket/{name} HTTP/1.1\r\nHost: agent\r\nContent-Length: {length}\r\n\r\n".encode() + bytes(size))
     a.thaw()
     util.eventually(lambda: a.keys("bucket") == ["large", "small"], timeout=20)
+
+
+def test_abandoned_flushes_use_up_no_connections(make_device):
+    d = make_device()
+    d.store.process.send_signal(signal.SIGSTOP)
+    try:
+        d.give("waiting", b"1")
+        for _ in range(260):
+            with socket.create_connection(("127.0.0.1", d.port)) as s:
+                s.sendall(b"POST /-/flush HTTP/1.1\r\nHost: agent\r\nContent-Length: 0\r\n\r\n")
+            assert d.ask("GET", "/-/ready")[0] == 200
+    finally:
+        d.store.process.send_signal(signal.SIGCONT)
