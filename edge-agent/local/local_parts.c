@@ -25,7 +25,8 @@ struct upload {
     char id[2 * ID_BYTES + 1];
     struct multipart *parts;
     uint64_t used_ms;
-    bool completing; /* a request has it for itself */
+    bool completing;   /* a request has it for itself */
+    bool claims_whole; /* its start has announced a checksum of the whole */
 };
 
 enum verb { CREATE, PART, COMPLETE, ABORT };
@@ -120,6 +121,15 @@ static void answer(struct request *r, const char *root, const char *name,
     buf_free(&b);
 }
 
+/* A composite checksum follows from those of the parts, which were checked. */
+static bool claims_whole(const struct http_head *h)
+{
+    const char *type = http_field(h, "x-amz-checksum-type");
+
+    return type != NULL ? strcmp(type, "FULL_OBJECT") == 0
+                        : http_field(h, "x-amz-checksum-crc64nvme") != NULL;
+}
+
 static int create(struct request *r, struct err *err)
 {
     struct local_s3 *s = r->s3;
@@ -144,6 +154,7 @@ static int create(struct request *r, struct err *err)
     rng_bytes(id, sizeof id);
     text_hex(id, sizeof id, u->id);
     u->parts = parts;
+    u->claims_whole = claims_whole(&r->x->head);
     u->used_ms = clock_mono_ms();
     list_push(&s->uploads, &u->node);
     if (s->upload_count++ == 0) {
@@ -249,22 +260,13 @@ static void on_turn(struct loop_timer *t)
     r->waiting = true;
 }
 
-/* A composite checksum follows from those of the parts, which were checked. */
-static bool claims_whole(const struct http_head *h)
-{
-    const char *type = http_field(h, "x-amz-checksum-type");
-
-    return type != NULL ? strcmp(type, "FULL_OBJECT") == 0
-                        : http_field(h, "x-amz-checksum-crc64nvme") != NULL;
-}
-
 static int complete(struct request *r, struct upload *u, struct err *err)
 {
     struct parts_request *p = r->parts;
     struct local_object ignored;
     int code = local_describe(r, &ignored, err); /* refuses conditions */
 
-    if (code == 0 && claims_whole(&r->x->head)) {
+    if (code == 0 && (u->claims_whole || claims_whole(&r->x->head))) {
         code = checksum_new(&r->x->head, CHECKSUM_OF_OBJECT, &p->whole, err);
     }
     if (code == 0) {

@@ -324,3 +324,13 @@ def test_abandoned_flushes_use_up_no_connections(make_device):
             assert d.ask("GET", "/-/ready")[0] == 200
     finally:
         d.store.process.send_signal(signal.SIGCONT)
+
+
+def test_the_start_of_an_upload_can_announce_a_checksum_of_the_whole(make_agent):
+    a = make_agent()
+    for crc, status in (0, 400), (zlib.crc32(b"abc"), 200):
+        start = a.ask("POST", "/bucket/k?uploads", None, {"x-amz-checksum-type": "FULL_OBJECT"})[1]
+        key = "bucket/k?uploadId=" + re.search("<UploadId>(.*?)<", start.decode())[1]
+        etag = a.put(key + "&partNumber=1", b"abc")["ETag"]
+        parts = f"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part></CompleteMultipartUpload>"
+        assert a.ask("POST", "/" + key, parts.encode(), {"x-amz-checksum-crc32": b64(crc.to_bytes(4, "big"))})[0] == status
