@@ -700,7 +700,7 @@ static int finish_object(struct intake_put *p, intake_done done, void *arg,
 static int keep_key(struct intake_put *p, const struct gather_reading *r,
                     struct err *err)
 {
-    int code = r->subject.in_content || r->subject.hidden != NULL
+    int code = r->subject.value != NULL || r->subject.hidden != NULL
                    ? add_subject(p, r, err)
                    : 0;
 

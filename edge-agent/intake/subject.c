@@ -62,14 +62,21 @@ struct subject subject_find(const struct intake_rules *rules, const char *field,
                             const struct buf *text)
 {
     struct subject s = {0};
+    const char *given = NULL;
     struct json_tree *tree;
     const struct json_node *n;
 
     for (size_t i = 0; i < 2 * meta->count; i += 2) {
-        if (text_ieq(meta->pairs[i], field) && meta->pairs[i + 1][0] != '\0') {
-            s.value = mem_strdup(meta->pairs[i + 1]);
-            return s;
+        if (!text_ieq(meta->pairs[i], field) || meta->pairs[i + 1][0] == '\0') {
+            continue;
         }
+        if (given != NULL && strcmp(given, meta->pairs[i + 1]) != 0) {
+            return (struct subject){.hidden = "the field has several values"};
+        }
+        given = meta->pairs[i + 1];
+    }
+    if (given != NULL) {
+        return (struct subject){.value = mem_strdup(given)};
     }
     if (text == NULL) {
         return (struct subject){.hidden = "the reading is too large"};
@@ -78,8 +85,7 @@ struct subject subject_find(const struct intake_rules *rules, const char *field,
     n = json_tree_member(json_tree_root(tree), field);
     if (n != NULL && n->kind != JSON_NULL) {
         s.hidden = why_hidden(rules, n);
-        s.in_content = s.hidden == NULL;
-        s.value = s.in_content ? mem_strdup(n->text) : NULL;
+        s.value = s.hidden == NULL ? mem_strdup(n->text) : NULL;
     } else if (tree != NULL ? has_member(json_tree_root(tree), field)
                             : has_word(text, field)) {
         s.hidden = "the field is not a top-level member of one JSON object";

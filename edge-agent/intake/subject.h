@@ -17,8 +17,7 @@
 #define SUBJECT_VALUE_MAX 128
 
 struct subject {
-    char *value;     /* NULL if there is none; the caller frees it */
-    bool in_content; /* the reading's metadata does not have the value */
+    char *value; /* NULL if there is none; the caller frees it */
     /* Why the reading may have a value that could not be used, or NULL. */
     const char *hidden;
 };

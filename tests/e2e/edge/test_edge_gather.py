@@ -294,3 +294,13 @@ def test_a_flush_delivers_readings_that_wait_for_their_write(make_device, flags,
     util.eventually(lambda: d.status()["gathered_readings"] == 1, every=0.001)
     assert d.command("flush").returncode == 0
     assert values(d, "") == [[7]]
+
+
+def test_a_repeated_header_does_not_spoil_the_subject(make_device):
+    d = make_device()
+    give(d, {"gather": [{"subject": "person"}]})
+    for name, first, second in ("same", "5", "5"), ("empty", "", "5"), ("other", "5", "6"):
+        d.give(name, "1", x_amz_meta_person=first, X_Amz_Meta_Person=second)
+    d.flush()
+    assert [d.read(name)[1]["Metadata"]["person"] for name in ("same", "empty")] == ["5", "5"]
+    assert d.read("other")[1]["Metadata"]["unsorted-by"] == "person"
