@@ -241,9 +241,8 @@ static int check(const struct options *o, struct s3_client *client,
 /* ---- add and rm ---- */
 
 /* Rules without the way back would leave the other side's link refused. */
-static int replace_rules(const struct options *o, struct s3_client *client,
-                         const char *bucket, struct s3_link_plan *plan,
-                         struct err *err)
+static int replace_rules(struct s3_client *client, const char *bucket,
+                         struct s3_link_plan *plan, struct err *err)
 {
     struct s3_replication was = {.count = 0};
     struct buf value = {0};
@@ -255,13 +254,14 @@ static int replace_rules(const struct options *o, struct s3_client *client,
         s3_replication_read(value.data, value.len, &was) && !was.options.group;
     bool ends = linked && (strcmp(was.remote, plan->remote) != 0 ||
                            strcmp(was.bucket, plan->bucket) != 0);
-    bool widens = linked && o->prefix == NULL;
+    bool widens = linked;
 
     if (linked && !ends && was.options.both) {
         plan->options.both = plan->removals = true;
     }
     for (size_t i = 0; i < was.count && widens; i++) {
-        widens = was.rules[i].prefix[0] != '\0' || was.rules[i].tags.count > 0;
+        widens = (was.rules[i].prefix[0] != '\0' && plan->prefix[0] == '\0') ||
+                 was.rules[i].tags.count > 0;
     }
     if (ends) {
         warnings_print_as("link", "this ends the link to %s/%s", was.remote,
@@ -269,7 +269,8 @@ static int replace_rules(const struct options *o, struct s3_client *client,
     }
     if (widens) {
         warnings_print_as(
-            "link", "this drops the link's filter, and sends all objects");
+            "link", "this drops the link's filter, and sends all objects%s",
+            plan->prefix[0] != '\0' ? " with the prefix" : "");
     }
     if ((ends || widens) && cli_is_typed() &&
         !cli_confirm("Replace the link?")) {
@@ -332,7 +333,7 @@ static int add_link(const struct options *o, struct s3_client *client,
                        to);
     }
     plan.remote = remote = mem_strndup(to, len);
-    rc = replace_rules(o, client, bucket, &plan, err);
+    rc = replace_rules(client, bucket, &plan, err);
     s3_replication_write(&plan, &rules);
     if (rc == 0) {
         rc = put_rules(client, bucket, &rules, err);

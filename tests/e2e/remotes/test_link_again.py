@@ -117,3 +117,18 @@ def test_a_terminal_is_asked_before_a_link_loses_its_filter_or_its_destination(e
     said = here.cli("link", "add", here.bucket["Bucket"], "plain/bucket/folder", check=False).stderr
     assert b"REMOTE/BUCKET" in said and b"warning" not in said
     assert b"warning: this ends the link" in here.cli("link", "add", here.bucket["Bucket"], "plain").stderr
+
+
+def test_a_prefix_that_drops_a_filter_is_warned_of(ends):
+    def add(prefix):
+        return here.server.cli("link", "add", here.bucket["Bucket"], "godwit", "--prefix", prefix, text=True).stderr
+
+    here, _ = ends.new_bucket()
+    assert "drops" not in add("a/") + add("b/")
+    assert "drops the link's filter" in add("")
+    config = here.s3.get_bucket_replication(**here.bucket)["ReplicationConfiguration"]
+    rule = config["Rules"][0]
+    rule.update(Filter={"Tag": {"Key": "shared", "Value": "yes"}}, DeleteMarkerReplication={"Status": "Disabled"})
+    here.s3.put_bucket_replication(**here.bucket, ReplicationConfiguration={"Role": config["Role"], "Rules": [
+        {k: rule[k] for k in ("Filter", "DeleteMarkerReplication", "Destination", "Status", "Priority")}]})
+    assert "drops the link's filter" in add("a/")
