@@ -188,7 +188,8 @@ static int make_parcel(struct sending *s, struct err *err)
         return err_wrap(err, rc, "--recipient");
     }
     if (s->o->folder != NULL) {
-        rc = parcel_files_read(s->o->folder, s->o->key, &s->files, err);
+        rc = parcel_files_read(s->o->folder, (const char *)s->key.data,
+                               &s->files, err);
         if (rc != 0) {
             return err_wrap(err, rc, "--folder");
         }

@@ -19,11 +19,27 @@
 
 #define IDENTITY_MARK "AGE-SECRET-KEY-1"
 
+#define PEM_LINE 64 /* RFC 7468 */
+
 /* ---- reading ---- */
 
-/* Gives the digest and size of a file. *@secret: it begins with an identity. */
-static int hash_file(const char *path, struct parcel_file *out, bool *secret,
-                     struct err *err)
+/* Returns the first full line of the PEM text @key, which has a part of the
+ * secret, and which an editor leaves as it is. The caller frees it. */
+static char *mark_of(const char *key)
+{
+    const char *line = key;
+
+    while (*line != '\0' && strcspn(line, " \r\n") < PEM_LINE) {
+        line += strcspn(line, "\n");
+        line += *line != '\0';
+    }
+    return *line != '\0' ? mem_strndup(line, PEM_LINE) : mem_strdup(key);
+}
+
+/* Gives the digest and size of a file. *@secret: its beginning has an identity,
+ * or @mark, which may be NULL. */
+static int hash_file(const char *path, const char *mark,
+                     struct parcel_file *out, bool *secret, struct err *err)
 {
     uint8_t block[65536], sum[PRIM_HASH_MAX];
     int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC), rc;
@@ -38,7 +54,9 @@ static int hash_file(const char *path, struct parcel_file *out, bool *secret,
          out->size += (uint64_t)n) {
         if (out->size == 0) {
             *secret = memmem(block, (size_t)n, IDENTITY_MARK,
-                             strlen(IDENTITY_MARK)) != NULL;
+                             strlen(IDENTITY_MARK)) != NULL ||
+                      (mark != NULL &&
+                       memmem(block, (size_t)n, mark, strlen(mark)) != NULL);
         }
         prim_hash_update(&hash, block, (size_t)n);
     }
@@ -119,26 +137,22 @@ static int by_path(const void *a, const void *b)
                   ((const struct parcel_file *)b)->path);
 }
 
-int parcel_files_read(const char *folder, const char *key_path,
+int parcel_files_read(const char *folder, const char *key,
                       struct parcel_files *out, struct err *err)
 {
-    struct parcel_file key = {.size = 0};
-    char *real_key = realpath(key_path, NULL);
+    char *mark = mark_of(key);
     bool secret = false;
     int rc = list_folder(folder, strlen(folder) + 1, out, err);
 
     if (rc == 0 && out->count == 0) {
         rc = err_set(err, ERR_BAD_INPUT, "%s has no files", folder);
     }
-    if (real_key != NULL) { /* it may be a pipe */
-        (void)hash_file(real_key, &key, &secret, NULL);
-    }
     qsort(out->items, out->count, sizeof out->items[0], by_path);
     for (size_t i = 0; i < out->count && rc == 0; i++) {
         struct parcel_file *f = &out->items[i];
         char *path = mem_printf("%s/%s", folder, f->path);
-        rc = hash_file(path, f, &secret, err);
-        if (rc == 0 && (secret || strcmp(f->sha256, key.sha256) == 0)) {
+        rc = hash_file(path, mark, f, &secret, err);
+        if (rc == 0 && secret) {
             rc = err_set(err, ERR_BAD_INPUT,
                          "%.160s holds a private key, and the cluster can read "
                          "the files of a parcel",
@@ -146,7 +160,8 @@ int parcel_files_read(const char *folder, const char *key_path,
         }
         free(path);
     }
-    free(real_key);
+    mem_wipe(mark, strlen(mark));
+    free(mark);
     return rc;
 }
 
@@ -171,7 +186,7 @@ static int upload_one(const struct upload_options *o, const char *folder,
     bool secret;
     int rc = upload_file(o, path, bucket, key, err);
 
-    if (rc == 0 && (hash_file(path, &after, &secret, NULL) != 0 ||
+    if (rc == 0 && (hash_file(path, NULL, &after, &secret, NULL) != 0 ||
                     strcmp(after.sha256, f->sha256) != 0)) {
         (void)s3_client_delete_object(o->client, bucket, key, NULL);
         rc = err_set(err, ERR_MISMATCH, "it changed while it was being sent");

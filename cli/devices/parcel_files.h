@@ -23,9 +23,9 @@ struct parcel_files {
 };
 
 /* Lists and hashes all files below @folder. Returns ERR_BAD_INPUT if there are
- * none, if one cannot be in a parcel, or if one holds a secret identity or is
- * the signing key @key_path. Call parcel_files_free in any case. */
-int parcel_files_read(const char *folder, const char *key_path,
+ * none, if one cannot be in a parcel, or if one holds a secret identity or
+ * the signing key, whose text is @key. Call parcel_files_free in any case. */
+int parcel_files_read(const char *folder, const char *key,
                       struct parcel_files *out, struct err *err);
 void parcel_files_free(struct parcel_files *files);
 

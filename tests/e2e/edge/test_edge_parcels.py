@@ -208,6 +208,8 @@ def test_the_command_and_the_store_refuse_mistakes(store, owner, tmp_path):
             ("256", (*to, "--folder", folder_of(tmp_path / "m", {str(i): b"" for i in range(257)}))),
             ("private key", (*to, "--folder", folder_of(
                 tmp_path / "k", {"k": pathlib.Path(owner.path).read_bytes()}))),
+            ("private key", (*to, "--folder", folder_of(
+                tmp_path / "crlf", {"k": pathlib.Path(owner.path).read_bytes().replace(b"\n", b"\r\n")}))),
             ("--recipient", (*to, "--recipient", "age1typo")),
             ("at most 7", (*to, *["--recipient", AGE] * 8)),
             ("no parcel", ("--share", "5"))]:
