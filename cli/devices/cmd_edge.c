@@ -673,6 +673,7 @@ static int set_policy(const struct edge_options *o, const char *device,
 
     if (o->set != NULL) {
         rc = edge_read_file(o->set, &policy, err);
+        err_wrap(err, rc, "--set");
     } else if (o->merge != NULL) {
         struct json_writer w = json_write_start(&policy);
 
@@ -807,8 +808,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
                         STRINGS("name", argv[2]), NULL, err);
     }
     if (strcmp(verb, "rm") == 0) {
-        return cli_show(&o->common, "DELETE", "/-/devices",
-                        STRINGS("name", argv[2]), NULL, err);
+        return edge_group_remove_device(o, argv[2], err);
     }
     return usage(err);
 }

@@ -123,8 +123,20 @@ bool edge_has_terms(const struct edge_options *o)
 
 int edge_read_file(const char *path, struct buf *out, struct err *err)
 {
-    return text_file_value(strcmp(path, "-") == 0 ? "/dev/stdin" : path,
-                           EDGE_POLICY_MAX, out, err);
+    struct json_tree *tree = NULL;
+    int rc = text_file_value(strcmp(path, "-") == 0 ? "/dev/stdin" : path,
+                             EDGE_POLICY_MAX, out, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (seal_holds_identity((char *)out->data)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "the file holds a private key, which no server may see");
+    }
+    rc = json_tree_read(out->data, out->len, &tree, err);
+    json_tree_free(tree);
+    return rc;
 }
 
 int edge_put_patch(const struct edge_options *o, struct json_writer *w,
@@ -134,14 +146,8 @@ int edge_put_patch(const struct edge_options *o, struct json_writer *w,
     struct buf text = {0};
     int rc = edge_read_file(o->merge, &text, err);
 
-    if (rc == 0 && text.len > 0 && seal_holds_identity((char *)text.data)) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "the file holds a private key, which no server may see");
-    }
     if (rc == 0) {
-        rc = json_tree_read(text.data, text.len, &tree, err);
-    }
-    if (rc == 0) {
+        tree = json_tree_of((const char *)text.data);
         edge_warn_of_pattern("prefix",
                              json_text_or(json_tree_root(tree), "prefix", ""));
         buf_append(json_write_value(w, "merge"), text.data, text.len);
@@ -394,4 +400,24 @@ int edge_group_show_policy(const struct edge_options *o, struct err *err)
     }
     answer_free(&a);
     return rc;
+}
+
+int edge_group_remove_device(const struct edge_options *o, const char *device,
+                             struct err *err)
+{
+    struct answer a = {0};
+    /* A user may be allowed to remove devices but not to see them. */
+    bool is_outside =
+        o->group != NULL &&
+        cli_ask(&o->common, "GET", "/-/devices", STRINGS("name", device), &a,
+                err) == 0 &&
+        !answer_is(json_first(a.root, "devices"), "settings.group?", o->group);
+
+    answer_free(&a);
+    if (is_outside) {
+        return err_set(err, ERR_NOT_FOUND, "%s is not in the group %s", device,
+                       o->group);
+    }
+    return cli_show(&o->common, "DELETE", "/-/devices", STRINGS("name", device),
+                    NULL, err);
 }

@@ -60,7 +60,9 @@ void edge_warn_of_pattern(const char *field, const char *prefix);
 
 /* Returns true if an option that a group's defaults would replace was given. */
 bool edge_has_terms(const struct edge_options *o);
-/* Appends the file of --set or --merge, or the standard input for "-". */
+/* Appends the file of --set or --merge, or the standard input for "-". It
+ * refuses an identity and all that is not JSON, so that no key is sent by
+ * mistake. */
 int edge_read_file(const char *path, struct buf *out, struct err *err);
 /* Writes the file of --merge as the member "merge". */
 int edge_put_patch(const struct edge_options *o, struct json_writer *w,
@@ -84,5 +86,8 @@ int edge_group_find(const struct edge_options *o, struct answer *a,
 /* These concern the group that --group names. */
 int edge_group_code(const struct edge_options *o, struct err *err);
 int edge_group_show_policy(const struct edge_options *o, struct err *err);
+/* Forgets @device, unless it is seen to be outside a --group that is given. */
+int edge_group_remove_device(const struct edge_options *o, const char *device,
+                             struct err *err);
 
 #endif

@@ -227,3 +227,19 @@ def test_an_empty_prefix_and_a_list_with_commas_get_warnings(store):
     assert "the whole bucket" in said and "repeat the option" in said
     said = edge(store, f"enroll somewhere {TERMS} --gather a/ --gather b/")
     assert "the whole bucket" not in said and "repeat the option" not in said
+
+
+def test_a_key_file_that_is_given_as_a_policy_is_not_sent(store, tmp_path):
+    store.cli("identity", "add", "--output", str(tmp_path / "identity"))
+    store.cli("edge", "keygen", str(tmp_path / "signing"))
+    assert "no server may see" in edge(store, f"policy absent --set {tmp_path}/identity", ok=False)
+    assert "godwit edge: --set: " in edge(store, f"policy absent --set {tmp_path}/signing", ok=False)
+
+
+def test_rm_with_a_group_forgets_no_device_outside_it(store):
+    edge(store, f"group gates {TERMS}")
+    edge(store, f"enroll outsider {TERMS}")
+    edge(store, "enroll insider --group gates")
+    assert "not in the group" in edge(store, "rm outsider --group gates", ok=False)
+    assert settings(store, "outsider")
+    edge(store, "rm insider --group gates")
