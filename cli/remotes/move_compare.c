@@ -7,6 +7,7 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "cli/remotes/move_report.h"
+#include "cli/transfer/buckets.h"
 #include "policy/iam.h"
 #include "policy/iam_statement.h"
 #include "policy/narrow.h"
@@ -229,6 +230,40 @@ int move_compare_public(const struct move_bucket *b, struct err *err)
     }
     free(policy);
     return rc;
+}
+
+static bool has_public_policy_there(const struct move_bucket *b)
+{
+    struct buf translation = {0};
+    char *policy = NULL;
+    bool of_minio = false, has;
+
+    /* A policy that cannot be read is not copied either. */
+    (void)move_read_setting(b, "policy", &policy, &of_minio,
+                            &(struct err){{0}});
+    translate(b->name, policy, of_minio, &translation);
+    has = is_public_policy(&translation);
+    buf_free(&translation);
+    free(policy);
+    return has;
+}
+
+int move_compare_private(const struct move_bucket *b, struct err *err)
+{
+    struct public_by here = {.policy = false};
+    struct err unread = {{0}};
+
+    if (buckets_check_empty(b->client, b->name, &unread) !=
+            ERR_BUCKET_NOT_EMPTY ||
+        find_public_here(b, &here, &unread) != 0 || here.policy ||
+        !has_public_policy_there(b)) {
+        return 0;
+    }
+    return err_set(err, ERR_PRECONDITION,
+                   "the bucket has private objects here, and the old store's "
+                   "policy is public; to accept that, run godwit move start "
+                   "%s %s --force",
+                   b->remote, b->name);
 }
 
 /* ---- the spelling of a policy ---- */

@@ -20,6 +20,10 @@ void move_compare_settings(const struct move_bucket *b);
  * be as public in the old store. */
 int move_compare_public(const struct move_bucket *b, struct err *err);
 
+/* Returns ERR_PRECONDITION if the bucket here is seen to be private and to have
+ * objects, which the old store's policy would make public. */
+int move_compare_private(const struct move_bucket *b, struct err *err);
+
 enum move_public {
     MOVE_PUBLIC_NOT_THERE, /* the old store's policy is not public */
     MOVE_PUBLIC_WITHIN,

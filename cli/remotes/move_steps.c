@@ -210,6 +210,9 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
     bool is_new = find_move(&r->before, bucket) == NULL;
     int rc = check_ended(r, bucket, err);
 
+    if (rc == 0 && is_new && !r->o->force && !has_ended(r, bucket)) {
+        rc = move_compare_private(&b, err);
+    }
     if (rc == 0 && (is_new || r->o->force)) {
         rc = move_bucket(&b, err);
     }
@@ -567,6 +570,22 @@ static bool went_well(struct run *r, const char *bucket, int rc,
     return rc == 0;
 }
 
+/* The server refuses this too. But several actions copy settings and rules
+ * before they ask it. */
+static int begin(struct run *r, const struct action *a, const char *bucket,
+                 struct err *err)
+{
+    const struct json_node *move = find_move(&r->before, bucket);
+
+    if (a->begin != show_status && move != NULL &&
+        !answer_is(move, "remote", r->remote)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the bucket is already being moved in from %s",
+                       answer_text(move, "remote"));
+    }
+    return a->begin(r, bucket, err);
+}
+
 /* Each of the @names is followed by a NUL. */
 static void act_on_all(struct run *r, const struct action *a,
                        const struct buf *names)
@@ -578,7 +597,7 @@ static void act_on_all(struct run *r, const struct action *a,
     for (size_t at = 0; at < names->len;) {
         const char *name = (const char *)names->data + at;
         at += strlen(name) + 1;
-        if (went_well(r, name, a->begin(r, name, &err), &err)) {
+        if (went_well(r, name, begin(r, a, name, &err), &err)) {
             buf_append(&begun, name, strlen(name) + 1);
         }
     }

@@ -276,3 +276,32 @@ def test_a_key_keeps_its_labels_and_is_revoked_although_they_were_edited(users):
     assert "LAPTOP: here already" in users() and labels() == ("laptop", "at work")
     users.files["svcaccts"] = {}
     assert "LAPTOP: revoked" in users() and not users.may_delete("LAPTOP")
+
+
+PUBLIC = json.dumps(policy(("Allow", "s3:GetObject", ("Principal", "*"))))
+
+
+def anonymous_status(move, key):
+    try:
+        return urllib.request.urlopen(f"{move.new.endpoint}/photos/{key}").status
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+def test_a_start_publishes_objects_that_are_private_here_only_by_force(old, move):
+    move.s3.put_object(**PHOTOS, Key="mine", Body=b"1")
+    old.documents["policy"] = PUBLIC
+    assert "private objects" in move("start", ok=False)
+    assert (anonymous_status(move, "mine"), move.state()) == (403, None)
+    move("start", "--force")
+    assert anonymous_status(move, "mine") == 200
+
+
+def test_a_refused_start_copies_no_setting_from_another_remote(old, move):
+    move.look()
+    old.documents["policy"] = PUBLIC
+    move.new.cli("remote", "add", "other", "--url", old.endpoint, "--access-key", old.credentials[0],
+                 "--secret-file", str(Path(move.folder, "secret")), "--accept", "ids,times")
+    done = move.new.cli("move", "start", "other", "photos", "--force", check=False, text=True)
+    assert done.returncode == 1 and "already being moved in from old" in done.stderr
+    assert anonymous_status(move, "old") == 403
