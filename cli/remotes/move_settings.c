@@ -88,6 +88,22 @@ static int set_versioning(const struct move_bucket *b, const char *status,
     return put_setting(b, "versioning", document, err);
 }
 
+static int suspend_versioning(const struct move_bucket *b, struct err *err)
+{
+    char *before = NULL;
+    int rc;
+
+    (void)move_read_own_setting(b, "versioning", &before, &(struct err){{0}});
+    rc = set_versioning(b, "Suspended", err);
+    if (rc == 0 && s3_abilities_versioning(before) == S3_VERSIONS_ENABLED) {
+        move_report_warning(
+            "%s: the bucket's versioning is now suspended, as in the old store",
+            b->name);
+    }
+    free(before);
+    return rc;
+}
+
 int move_bucket(const struct move_bucket *b, struct err *err)
 {
     char *versioning, *lock = NULL;
@@ -106,7 +122,7 @@ int move_bucket(const struct move_bucket *b, struct err *err)
     if (rc == 0 && state == S3_VERSIONS_ENABLED) {
         rc = set_versioning(b, "Enabled", err);
     } else if (rc == 0 && state == S3_VERSIONS_SUSPENDED) {
-        rc = set_versioning(b, "Suspended", err);
+        rc = suspend_versioning(b, err);
     }
     free(versioning);
     free(lock);

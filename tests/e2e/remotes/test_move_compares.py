@@ -305,3 +305,10 @@ def test_a_refused_start_copies_no_setting_from_another_remote(old, move):
     done = move.new.cli("move", "start", "other", "photos", "--force", check=False, text=True)
     assert done.returncode == 1 and "already being moved in from old" in done.stderr
     assert anonymous_status(move, "old") == 403
+
+
+def test_the_start_warns_when_it_suspends_versioning(old, move):
+    move.s3.put_bucket_versioning(**PHOTOS, VersioningConfiguration={"Status": "Enabled"})
+    old.documents["versioning"] = "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>"
+    assert "versioning is now suspended" in move("start")
+    assert "versioning is now suspended" not in move("start", "--force")
