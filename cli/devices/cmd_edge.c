@@ -141,7 +141,8 @@ static int put_enrolment(const struct edge_options *o, const char *name,
     cli_write_texts(w, STRINGS("name", name, "group", o->group));
     json_write_u64(w, "expires_ms", o->expires_ms);
     if (o->merge != NULL) {
-        return edge_put_patch(o, w, err);
+        rc = edge_check_names(o, name, err);
+        return rc == 0 ? edge_put_patch(o, w, err) : rc;
     }
     rc = o->bucket != NULL ? edge_prefix(o, name, &prefix, err)
                            : edge_group_prefix(o, name, &prefix, err);

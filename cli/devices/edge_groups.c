@@ -54,6 +54,36 @@ int edge_prefix(const struct edge_options *o, const char *name, char **out,
     return rc;
 }
 
+int edge_check_names(const struct edge_options *o, const char *device,
+                     struct err *err)
+{
+    const struct json_node *d;
+    const char *sealed;
+    struct seal_names names;
+    struct buf plain = {0};
+    struct answer a = {0};
+    int rc;
+
+    /* A user may be allowed to enrol devices but not to see them. */
+    if (o->names == NULL || cli_ask(&o->common, "GET", "/-/devices",
+                                    STRINGS("name", device), &a, err) != 0) {
+        return 0;
+    }
+    d = json_first(a.root, "devices");
+    sealed = json_text_or(d, "settings.prefix", "");
+    rc = unseal_read_names(o->names, &names, err);
+    if (rc == 0 && json_is_true(d, "settings.names") && *sealed != '\0' &&
+        seal_name_open(&names, sealed, strlen(sealed), &plain, NULL) != 0) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--names: %s seals names with another key than that of %s",
+                     device, o->names);
+    }
+    mem_wipe(&names, sizeof names);
+    buf_free(&plain);
+    answer_free(&a);
+    return rc;
+}
+
 int edge_code(const struct edge_options *o, const struct answer *a, char **out,
               struct err *err)
 {

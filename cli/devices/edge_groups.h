@@ -86,6 +86,9 @@ int edge_group_find(const struct edge_options *o, struct answer *a,
 /* These concern the group that --group names. */
 int edge_group_code(const struct edge_options *o, struct err *err);
 int edge_group_show_policy(const struct edge_options *o, struct err *err);
+/* Fails if @device is seen to seal its names with another key than --names. */
+int edge_check_names(const struct edge_options *o, const char *device,
+                     struct err *err);
 /* Forgets @device, unless it is seen to be outside a --group that is given. */
 int edge_group_remove_device(const struct edge_options *o, const char *device,
                              struct err *err);

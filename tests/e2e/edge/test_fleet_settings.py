@@ -243,3 +243,11 @@ def test_rm_with_a_group_forgets_no_device_outside_it(store):
     assert "not in the group" in edge(store, "rm outsider --group gates", ok=False)
     assert settings(store, "outsider")
     edge(store, "rm insider --group gates")
+
+
+def test_a_new_code_needs_the_key_that_seals_the_device_s_names(store, tmp_path):
+    for name in "right", "wrong":
+        store.cli("identity", "add", "--output", str(tmp_path / name))
+    edge(store, f"enroll hidden {TERMS} --names {tmp_path}/right")
+    assert "another key" in edge(store, f"enroll hidden --names {tmp_path}/wrong --merge", {}, ok=False)
+    edge(store, f"enroll hidden --names {tmp_path}/right --merge", {})
