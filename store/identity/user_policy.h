@@ -2,6 +2,7 @@
  *
  * All of them are judged as one: what any denies is denied, what any allows is
  * allowed. A user that has none, nor a group that has one, is none of this.
+ * A disabled group allows nothing, and still denies.
  *
  * Threads: any; reads this server's copy of the catalogue.
  */

@@ -140,6 +140,21 @@ def test_a_group(store, root):
     assert root.refusal("GET", "group", group="team") == (404, "XMinioAdminNoSuchGroup")
 
 
+def test_a_disabled_group_allows_nothing_and_still_denies(store, root):
+    lea = add_user(store, root, "lea", "readwrite")
+    root("PUT", "add-canned-policy", policy(*READ["Statement"], {
+        "Effect": "Deny", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::*"}), name="frozen")
+    root("PUT", "update-group-members", {"group": "guests", "members": ["lea"]})
+    root("PUT", "set-user-or-group-policy", userOrGroup="guests", isGroup="true", policyName="frozen")
+    root("PUT", "set-group-status", group="guests", status="disabled")
+    assert lea.can() == READS
+    root("PUT", "set-user-or-group-policy", userOrGroup="lea", isGroup="false", policyName="")
+    assert lea.can() == NOTHING
+    root("DELETE", "remove-user", accessKey="lea")
+    root("PUT", "update-group-members", {"group": "guests", "isRemove": True})
+    root("DELETE", "remove-canned-policy", name="frozen")
+
+
 def test_a_policy_reads_back_as_written_and_keeps_minios_meaning(store, root):
     star = policy({"Effect": "Allow", "Action": "*", "Resource": "*"})
     root("PUT", "add-canned-policy", star, name="own")
