@@ -89,7 +89,7 @@ static int read_item(struct import_item *item, const struct kind *kind,
     return 0;
 }
 
-static void digest_rights(struct import_item *item)
+void import_digest(struct import_item *item)
 {
     uint8_t sum[DIGEST_MAX];
     struct buf rights = {0};
@@ -140,7 +140,7 @@ static int import_as(struct request *r, const struct kind *kind,
     if (rc != 0) {
         return rc;
     }
-    digest_rights(&item);
+    import_digest(&item);
     rc = kind->import(&item, err);
     json_write_text(r->json, "change", changes[item.change]);
     if (item.was_removed) {

@@ -39,6 +39,8 @@ struct import_item {
     enum import_change change;                /* the result */
 };
 
+/* Sets item->digest. */
+void import_digest(struct import_item *item);
 /* Returns true if the item was removed here, and is to stay so. */
 bool import_skips(const struct import_item *item);
 

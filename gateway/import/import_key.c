@@ -19,8 +19,10 @@
 /* A key's mark (key_terms.h) begins with the access key, because a rotation
  * copies the terms, and ends with the digest. A key of root has no user that
  * could say which MinIO it came from, so the source and a space precede its
- * digest. */
+ * digest. So does EXPIRY, if MinIO's key has one. */
 #define MARK KEY_IMPORT_MARK
+#define EXPIRY_IS "expires:"
+#define EXPIRY EXPIRY_IS "%llu "
 
 bool import_owns_key(const struct user_key *key)
 {
@@ -49,6 +51,7 @@ static int set_terms(const struct import_item *item, struct key_terms *terms,
                      struct err *err)
 {
     bool is_rotated_out = terms->lifetime_ms != 0;
+    struct buf mark = {0};
     uint64_t end_ms = 0;
 
     if (item->expires[0] != '\0' &&
@@ -59,11 +62,16 @@ static int set_terms(const struct import_item *item, struct key_terms *terms,
     if (!is_rotated_out || key_has_expired(end_ms, terms->expires_ms)) {
         terms->expires_ms = end_ms;
     }
-    free(terms->imported);
-    terms->imported =
-        item->of_root ? mem_printf("%s" MARK "%s %s", item->name, item->source,
-                                   item->digest)
-                      : mem_printf("%s" MARK "%s", item->name, item->digest);
+    buf_printf(&mark, "%s" MARK, item->name);
+    if (item->of_root) {
+        buf_printf(&mark, "%s ", item->source);
+    }
+    if (end_ms != 0) {
+        buf_printf(&mark, EXPIRY, (unsigned long long)end_ms);
+    }
+    buf_str(&mark, item->digest);
+    key_terms_set(&terms->imported, (const char *)mark.data);
+    buf_free(&mark);
     key_terms_set(&terms->policy, item->policy);
     key_terms_set(&terms->original, NULL);
     return 0;
@@ -172,15 +180,44 @@ static int update(struct import_item *item, struct user_key *key,
                             err);
 }
 
-static int revoke_key(struct import_item *item, const struct user_key *key,
+/* Returns true if an imported key has an expiry that was set here. The marks of
+ * earlier releases lack EXPIRY, so only the digest shows that there was none.
+ */
+static bool has_own_expiry(const struct key_terms *terms)
+{
+    const char *given = strstr(terms->imported, " " EXPIRY_IS);
+    struct import_item endless = {
+        .policy = terms->policy != NULL ? terms->policy : "", .expires = ""};
+
+    if (terms->expires_ms == 0) {
+        return false;
+    }
+    if (given != NULL) {
+        return strtoull(given + strlen(" " EXPIRY_IS), NULL, 10) !=
+               terms->expires_ms;
+    }
+    import_digest(&endless);
+    return text_ends(terms->imported, endless.digest);
+}
+
+/* A key that was restricted here is only disabled. Otherwise a later import
+ * would create it again without that restriction. */
+static int revoke_key(struct import_item *item, struct user_key *key,
                       struct err *err)
 {
     int rc;
 
     CHECK(import_owns_key(key) && is_of_user(item, key));
+    if (key->inactive) {
+        return 0;
+    }
     item->change = IMPORT_REVOKED;
     if (item->check) {
         return 0;
+    }
+    if (key->terms.original != NULL || has_own_expiry(&key->terms)) {
+        key->terms.disabled = true;
+        return user_keys_change(item->r, key, "", err);
     }
     rc = user_keys_remove(item->r, key, err);
     return rc == 0 ? removed_imports_excuse_key(item->r, key->row.user,

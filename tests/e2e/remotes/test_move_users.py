@@ -268,6 +268,28 @@ def test_a_second_move_carries_over_what_was_revoked(make_server, tmp):
     assert sees(server, "stranger") == sees(server, "left") == both
 
 
+def test_a_key_that_was_restricted_here_does_not_return_without_that(make_server, tmp):
+    server = make_server("--minio-admin")
+    minio = Admin(server, *server.credentials)
+    changes = {"OFF": {"newStatus": "off"}, "ENDING": {"newExpiration": "2999-01-01T00:00:00Z"},
+               "NARROW": {"newPolicy": statement(Effect="Allow", Action="s3:GetObject")}, "NAMED": {"newName": "x"}}
+    changes["SOONER"] = changes["ENDING"]
+    keys = dict.fromkeys([*changes, "ROTATED"], {"parent": "ann"})
+    keys |= dict.fromkeys(["SOONER", "NAMED"], {"parent": "ann", "expiration": "3999-01-01T00:00:00.123456Z"})
+    write_export(tmp, {"ann": {}}, members=["ann"], keys=keys)
+    move(server, tmp, status=0)
+    for key, change in changes.items():
+        minio("POST", "update-service-account", change, accessKey=key)
+    server.cli("key", "rotate", "ROTATED")
+    for there in {}, keys:
+        write_export(tmp, {"ann": {}}, members=["ann"], keys=there)
+        move(server, tmp, status=0)
+        move(server, tmp, "--check", status=0)
+        assert [key for key in keys if sees(server, key) != "InvalidAccessKeyId"] == (["NAMED"] if there else [])
+    minio("POST", "update-service-account", {"newStatus": "on"}, accessKey="NARROW")
+    assert sees(server, "NARROW") == "AccessDenied"
+
+
 def test_each_minio_revokes_only_its_own_users(make_server, tmp):
     server = make_server()
     for export in "ann bob backup", "cat dan backup", "Ann host$", "", "ann bob backup", "cat backup":
