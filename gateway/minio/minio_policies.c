@@ -494,6 +494,14 @@ static int detach_others(struct iam_record *record, struct association *a,
         }
     }
     names_free(held.names, held.count);
+    /* One of AWS's policies may have the name of one that is to be attached. */
+    for (size_t i = record->attached.count; i-- > 0;) {
+        const char *arn = record->attached.entries[i].name;
+        const char *wanted = iam_list_find(&a->policies, name_last(arn));
+        if (wanted != NULL && strcmp(wanted, arn) != 0) {
+            iam_list_remove(&record->attached, arn);
+        }
+    }
     return rc;
 }
 
@@ -677,16 +685,14 @@ static void put_policy_mapping(struct json_writer *w, const char *policy,
     }
 }
 
-/* Adds the parts of imported policies, which have no rows, to @names. */
-static void add_parts(struct minio_held *names,
-                      const struct minio_entities *all)
+/* Adds all that is held to @names. Imported parts and AWS's policies have no
+ * rows. */
+static void add_held(struct minio_held *names, const struct minio_entities *all)
 {
     for (size_t i = 0; i < all->count; i++) {
         const struct minio_entity *e = &all->items[i];
         for (size_t k = 0; k < e->held.count; k++) {
-            if (attached_as(&e->record, e->held.names[k]) == NULL) {
-                minio_hold(names, e->held.names[k]);
-            }
+            minio_hold(names, e->held.names[k]);
         }
     }
 }
@@ -722,8 +728,8 @@ int minio_policy_entities(struct minio_call *c, struct err *err)
     for (size_t i = 0; i < policies.count; i++) {
         minio_hold(&known, policies.items[i].name);
     }
-    add_parts(&known, &users);
-    add_parts(&known, &groups);
+    add_held(&known, &users);
+    add_held(&known, &groups);
     for (size_t i = 0; i < known.count; i++) {
         const char *name = known.names[i];
         if (c->r->param_count == 0 || request_param_has(c->r, "policy", name)) {

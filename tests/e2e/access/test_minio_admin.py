@@ -8,6 +8,7 @@ import hashlib
 import json
 import os
 
+import boto3
 import pytest
 
 from rig.access.access_keys import Key
@@ -153,6 +154,20 @@ def test_a_disabled_group_allows_nothing_and_still_denies(store, root):
     root("DELETE", "remove-user", accessKey="lea")
     root("PUT", "update-group-members", {"group": "guests", "isRemove": True})
     root("DELETE", "remove-canned-policy", name="frozen")
+
+
+def test_a_policy_of_aws_is_listed_and_gives_way_to_its_namesake(store, root):
+    name = "AmazonS3FullAccess"
+    ned = add_user(store, root, "ned")
+    boto3.client("iam", "eu-1", endpoint_url=store.endpoint, aws_access_key_id=store.credentials[0],
+                 aws_secret_access_key=store.credentials[1]).attach_user_policy(
+        UserName="ned", PolicyArn=f"arn:aws:iam::aws:policy/{name}")
+    holders = root("GET", "idp/builtin/policy-entities", policy=name)["policyMappings"]
+    root("PUT", "add-canned-policy", READ, name=name)
+    root("PUT", "set-user-or-group-policy", userOrGroup="ned", isGroup="false", policyName=name)
+    assert (holders, ned.can()) == ([{"policy": name, "users": ["ned"], "groups": []}], READS)
+    root("DELETE", "remove-user", accessKey="ned")
+    root("DELETE", "remove-canned-policy", name=name)
 
 
 def test_a_policy_reads_back_as_written_and_keeps_minios_meaning(store, root):
