@@ -18,6 +18,7 @@
 #include "cluster/ca_cert.h"
 #include "cluster/cluster.h"
 #include "cluster/identity.h"
+#include "gateway/http/s3_router.h"
 #include "gateway/tls_cert.h"
 #include "store/store.h"
 
@@ -98,10 +99,12 @@ static void add_interfaces(struct tls_auto *t)
     freeifaddrs(all);
 }
 
-/* With all names in front of it. The option may end with a port. */
+/* With all names in front of it. */
 static void add_domain(struct tls_auto *t, const char *option)
 {
-    char *domain = host_of(option), *any = mem_printf("*.%s", domain);
+    size_t len;
+    const char *name = s3_domain_name(option, &len);
+    char *domain = mem_strndup(name, len), *any = mem_printf("*.%s", domain);
 
     add_name(t, domain);
     add_name(t, any);

@@ -343,14 +343,21 @@ static size_t name_length(const char *host)
     return len > 0 && host[len - 1] == '.' ? len - 1 : len;
 }
 
+const char *s3_domain_name(const char *option, size_t *len)
+{
+    const char *name = option + (option[0] == '.'); /* as for nginx */
+
+    *len = name_length(name);
+    return name;
+}
+
 /* Is the host @domain, or below it? Gives how many bytes of its name stand in
  * front of the dot. */
 static bool is_within(const char *host, const char *domain, size_t *front)
 {
     size_t len = name_length(host), domain_len;
 
-    domain += domain[0] == '.'; /* as one writes it for nginx */
-    domain_len = name_length(domain);
+    domain = s3_domain_name(domain, &domain_len);
     if (domain_len == 0 || len < domain_len ||
         strncasecmp(host + len - domain_len, domain, domain_len) != 0) {
         return false;
@@ -402,7 +409,7 @@ bool s3_host_website(const char *host, const struct config_list *names,
     if (name == NULL) {
         return false;
     }
-    if (!copy_name(host, least > 0 ? least : strlen(name), bucket)) {
+    if (!copy_name(host, least > 0 ? least : name_length(host), bucket)) {
         bucket[0] = '\0';
     }
     return true;

@@ -51,6 +51,10 @@ const char *s3_route_absent_service(const char *authorization);
 /* The sub-resource names that the router knows; NULL past the last. */
 const char *s3_subresource(size_t i);
 
+/* Finds the name in the value of --domain or --website-domain, without a port
+ * or a dot at either end. Returns its start within @option, and sets *@len. */
+const char *s3_domain_name(const char *option, size_t *len);
+
 /* The bucket that a Host header (with or without a port) names in front of
  * ".@domain", in lower case; false when it names none, or more than a bucket's
  * name can hold. The name need not be a valid one. */

@@ -141,6 +141,8 @@ def test_an_agent_that_is_an_s3_client_gets_the_operators_certificate(store, tmp
 
 
 def test_the_clusters_certificate_has_the_admin_address_and_a_domain_that_was_given_with_a_port():
-    with edge_device.tls_server(["--admin-listen", f"127.0.0.2:{free_port()}", "--domain", "s3.test:9000"]) as server:
-        assert is_trusted(server, "photos.s3.test", server.tls_ca)
+    with edge_device.tls_server(["--admin-listen", f"127.0.0.2:{free_port()}", "--domain", "s3.test:9000",
+                                 "--website-domain", ".web.test", "--website-domain", "www.test."]) as server:
+        for host in "photos.s3.test", "photos.web.test", "www.test":
+            assert is_trusted(server, host, server.tls_ca), host
         run_godwit("user", "ls", "--data", server.data).check_returncode()

@@ -436,7 +436,7 @@ static void a_host_of_a_website_is_none_of_s3(void **state)
         {"", NULL},
     };
     char *items[] = {(char *)"test", (char *)"web.test", (char *)"site.s3.test",
-                     (char *)"www.example.org"};
+                     (char *)".www.example.org."};
     const struct config_list names = {items + 1, 3}, wide = {items, 4};
     char bucket[META_BUCKET_MAX + 1], host[80];
 
