@@ -34,6 +34,9 @@ static struct shape scan(unsigned depth, const char *p, size_t len)
         while (c == '"' && ++i < len && p[i] != '"') {
             i += p[i] == '\\';
         }
+        /* In JSON, no object follows a time or a word such as "status:". */
+        s.has_text |= c == '{' && s.has_value && !s.has_member &&
+                      s.depth >= depth && !is_one_of(s.last, "[,}");
         s.depth += is_one_of(c, "{[") && s.depth < DEPTH;
         s.depth -= is_one_of(c, "}]") && s.depth > 0;
         s.has_member |= c == ':' && s.last == '"';
@@ -70,7 +73,7 @@ static bool awaits_value(uint8_t state, struct shape s)
 enum line_part line_nesting_step(uint8_t *state, const char *p, size_t len)
 {
     bool is_indented = len > 0 && is_one_of(*p, " \t");
-    bool is_item;
+    bool is_item, opens, is_interjected;
     struct shape s;
 
     if (len > 0 && ends_value(*state, p, len)) {
@@ -83,11 +86,16 @@ enum line_part line_nesting_step(uint8_t *state, const char *p, size_t len)
     is_item =
         s.has_value && !s.has_text &&
         (is_indented ? *state != 0 || s.first == ',' : (*state & FLAT) != 0);
-    if (*state != 0 || (s.has_member && is_one_of(s.last, "{[,:"))) {
+    opens = s.has_member && is_one_of(s.last, "{[,:");
+    /* Another writer's text does not stand for the value that is due. */
+    is_interjected =
+        s.has_text && (*state & AWAITS) != 0 && s.depth == (*state & DEPTH);
+    if (opens || (*state != 0 && !is_interjected)) {
         bool is_flat =
             *state == 0 ? !is_indented : (*state & FLAT) != 0 && !s.has_text;
         unsigned open = s.depth | (awaits_value(*state, s) ? AWAITS : 0);
 
+        is_flat |= opens && *p == '"';
         *state = (uint8_t)(open | (open != 0 && is_flat ? FLAT : 0));
     }
     if (is_item) {

@@ -486,6 +486,16 @@ def test_the_object_that_ends_a_line_is_redacted_whatever_precedes_it(make_devic
     assert wait_for(d, "f", len(lines)) == [{"line": line.replace("@", "")} for line in lines]
 
 
+def test_a_time_or_a_word_before_an_object_is_no_broken_json(make_device, tmp_path):
+    """These have only characters that JSON has outside its strings too."""
+    log = tmp_path / "app.log"
+    d = make_device("--tail", f"f={log}")
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})
+    starts = "2026-12-25 09:00:00,123", "[09:00:00]", "status:", "[alert]", "result"
+    append(log, "".join(start + ' {"gps":5,"n":1}\n' for start in starts))
+    assert stored(d, "f") == [{"line": start + ' {"n":1}'} for start in starts]
+
+
 def test_indented_json_carries_no_value_past_redaction(make_device, tmp_path):
     log, report = tmp_path / "app.log", tmp_path / "report"
     document = json.dumps({"gps": [52.52, "north", {"lat": 13.41}, 13.42]}, indent=2) + "\n"
@@ -511,6 +521,14 @@ def test_other_fields_of_syslog_do_not_end_a_redacted_value(make_device, tmp_pat
         for line in json.dumps({"gps": [52.52, 13.41]}, indent=0).splitlines() + ["done"]:
             sender.sendto(f'<13>1 - host app - - [timeQuality tzKnown="1"] {line}'.encode(), path)
     assert [line["message"] for line in wait_for(d, "syslog", 4)] == ["{", "]", "}", "done"]
+
+
+def test_text_from_another_writer_does_not_end_a_redacted_value(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    d = make_device("--tail", f"f={log}")
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})
+    append(log, json.dumps({"gps": {"at": [52.52, 13.41]}}, indent=0).replace("\n", "\nhello\n") + "\n7\n")
+    assert [line["line"] for line in stored(d, "f") if line["line"] != "hello"] == ["{", "]", "}", "}", "7"]
 
 
 @pytest.mark.parametrize("flags, reason", [

@@ -35,7 +35,7 @@ static const char *const cases[][2] = {
     {"{ \"a\": 1,\n{ \"a\": 2 }\n{ \"a\": 3 }\n[4]\n", "mmmw"},
     {"  \"gps\": [\n21.5\n  at main()\n", "mww"},
     {"  \"gps\": [\n{\n  \"a\": 1\n}\n  7\n", "mwiww"},
-    {"got {\"gps\": [1,\nnext line\n21.5\n", "www"},
+    {"got {\"gps\": [1,\nnext line\n21.5\nnext line\n21.5\n", "wwiww"},
     {"[ 1.5] eth0 {\n  42\n[warning\n  43\n", "wwww"},
 };
 
