@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "base/settings/config.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/seal/seal_name.h"
@@ -415,6 +416,22 @@ void intake_tick(struct intake *in, int *timeout_ms)
 void intake_flush(struct intake *in)
 {
     (void)gather_close(in->gather, true);
+}
+
+bool intake_names_redacted(const struct intake *in, const char *text)
+{
+    const struct config_list *names = in->rules.drop_json;
+    bool found = false;
+
+    for (size_t i = 0; !found && names != NULL && i < names->count; i++) {
+        const char *dot = strrchr(names->items[i], '.');
+        char *quoted =
+            mem_printf("\"%s\"", dot != NULL ? dot + 1 : names->items[i]);
+
+        found = strstr(text, quoted) != NULL;
+        free(quoted);
+    }
+    return found;
 }
 
 void intake_watch_keys(struct intake *in,

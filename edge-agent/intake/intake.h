@@ -186,6 +186,9 @@ struct spool_object intake_put_object(const struct intake_put *p);
  * ERR_BAD_INPUT or ERR_LIMIT if the rules refuse it. */
 int intake_redact_text(struct intake *in, const char *name, const char *text,
                        size_t len, bool as_json, struct buf *out);
+/* Returns true if @text has, in quotes, a member's name that the rules remove
+ * at some depth. */
+bool intake_names_redacted(const struct intake *in, const char *text);
 
 /* The key is to go, here and where it was delivered. */
 int intake_delete(struct intake *in, const char *key, size_t key_len,

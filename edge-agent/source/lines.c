@@ -291,28 +291,30 @@ static size_t find_last_object(const char *p, size_t end)
 }
 
 /* The line as a whole has passed as unreadable, so it stays as it is if this
- * fails. */
-static void redact_from(struct lines *l, struct buf *text, size_t start)
+ * fails. Returns false if that leaves the name of a redacted member. */
+static bool redact_from(struct lines *l, struct buf *text, size_t start)
 {
     const char *json = (const char *)text->data + start;
     struct buf kept = {0};
 
     if (start == 0 || !begins_object(json)) {
-        return;
+        return true;
     }
     buf_append(&kept, text->data, start);
     if (intake_redact_text(l->o.intake, l->folder, json, text->len - start,
                            true, &kept) == 0) {
         buf_wipe(text);
         *text = kept;
-    } else {
-        buf_wipe(&kept);
+        return true;
     }
+    buf_wipe(&kept);
+    return !intake_names_redacted(l->o.intake, json);
 }
 
 /* Redacts the JSON that ends a line such as `12:00 app[7]: {"gps":5}`: the last
- * object, and those before it if no text stands between them. */
-static void redact_ending(struct lines *l, struct buf *text)
+ * object, and those before it if no text stands between them. Returns false if
+ * the last is broken, and may have a member that must not leave. */
+static bool redact_ending(struct lines *l, struct buf *text)
 {
     const char *p = (const char *)text->data;
     size_t end = text->len, first = 0, last;
@@ -321,16 +323,19 @@ static void redact_ending(struct lines *l, struct buf *text)
         end--;
     }
     if (end == 0 || p[end - 1] != '}') {
-        return;
+        return true;
     }
     last = find_last_object(p, end);
     while (first < end && !begins_object(p + first)) {
         first++;
     }
-    if (last > first) {
-        redact_from(l, text, last);
+    if (!redact_from(l, text, last)) {
+        return false;
     }
-    redact_from(l, text, first);
+    if (last != first) {
+        (void)redact_from(l, text, first);
+    }
+    return true;
 }
 
 /* Nobody can tell what the piece of a split line or of an indented value
@@ -350,16 +355,15 @@ static bool redact(struct lines *l, const struct line *line, struct buf *out)
     code = intake_redact_text(l->o.intake, l->folder, (const char *)text.data,
                               text.len, line->split || part != LINE_WHOLE, out);
     buf_wipe(&text);
-    if (code != 0) {
-        lines_reject(l, "a line cannot be redacted: it is not valid JSON");
-        return false;
-    }
-    if (ending > 0) {
+    if (code == 0 && ending > 0) {
         CHECK(out->len >= ending);
         out->len -= ending;
         out->data[out->len] = '\0';
     }
-    redact_ending(l, out);
+    if (code != 0 || !redact_ending(l, out)) {
+        lines_reject(l, "a line cannot be redacted: it is not valid JSON");
+        return false;
+    }
     return true;
 }
 

@@ -496,6 +496,15 @@ def test_a_time_or_a_word_before_an_object_is_no_broken_json(make_device, tmp_pa
     assert stored(d, "f") == [{"line": start + ' {"n":1}'} for start in starts]
 
 
+def test_a_broken_object_after_text_is_refused_if_it_names_a_redacted_member(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    d = make_device("--tail", f"f={log}")
+    set_policy(d, tmp_path, {"redact": {"json": ["gps", "user.pin"]}})
+    append(log, b'app: {"gps":5,"v":NaN}\napp: {"gps":5,"gps":6}\napp: {"user":{"pin":5,"name":"\xfc"}}\napp: {"v":NaN}\n')
+    assert stored(d, "f") == [{"line": 'app: {"v":NaN}'}]
+    assert d.status()["lost_messages"] == 3
+
+
 def test_indented_json_carries_no_value_past_redaction(make_device, tmp_path):
     log, report = tmp_path / "app.log", tmp_path / "report"
     document = json.dumps({"gps": [52.52, "north", {"lat": 13.41}, 13.42]}, indent=2) + "\n"
