@@ -90,7 +90,8 @@ int watch_spare_own_files(const struct watch_tree *tree,
                          c->mqtt_key,
                          c->mqtt_cert,
                          c->mqtt_ca,
-                         c->s3_ca};
+                         c->s3_ca,
+                         c->watch_leave ? NULL : "/proc/self/exe"};
     int code = 0;
 
     for (size_t i = 0; code == 0 && i < sizeof own / sizeof own[0]; i++) {

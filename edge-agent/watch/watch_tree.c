@@ -57,6 +57,7 @@ struct root {
     /* The last scan, and the one before, could not look at all of it. */
     bool hides, hid;
     bool too_deep; /* The last scan left out a folder for its depth. */
+    bool has_data; /* The last scan left out the agent's data folder. */
     bool has_told_of_subfolder;
 };
 
@@ -67,6 +68,7 @@ struct watch_tree {
     bool may_miss; /* this scan has met a folder whose events are not enough */
     struct root roots[WATCH_DIRS_MAX];
     unsigned root_count;
+    struct stat data; /* of the agent's data folder */
     struct loop_fd events;
     struct loop_timer rescan;
     struct branch *branches;
@@ -408,6 +410,13 @@ static void scan_folder(struct watch_tree *t, unsigned root, int fd)
         }
         return;
     }
+    /* A second mount or a new link hides it from the check of paths. */
+    if (st.st_ino == t->data.st_ino && st.st_dev == t->data.st_dev) {
+        t->roots[root].has_data = true;
+        t->volume = outer_volume;
+        closedir(d);
+        return;
+    }
     t->may_miss |= t->is_archive && !file_lease_is_local(fd);
     t->rank = own_rank = (int64_t)file_modified_ms(&st);
     listen_to(t, root, &st, false); /* first, so that nothing comes unseen */
@@ -441,7 +450,7 @@ static void scan_root(struct watch_tree *t, unsigned i)
     r->error = error;
     r->hid = r->hides;
     r->hides = false;
-    r->too_deep = false;
+    r->too_deep = r->has_data = false;
     t->path[0] = '\0';
     if (fd < 0) {
         note_failure(t, i, error);
@@ -643,6 +652,7 @@ int watch_tree_add(struct watch_tree *t, const char *data, const char *dir,
     if (!known_sources_admit(data, dir, code == 0)) {
         return code;
     }
+    (void)stat(data, &t->data); /* The agent holds its lock there. */
     r->dir = mem_strdup(dir);
     t->root_count++;
     return 0;
@@ -678,6 +688,9 @@ const char *watch_tree_trouble(const struct watch_tree *t, unsigned root)
     }
     if (t->events.fd < 0) {
         return "inotify is not available, so only scans find new files";
+    }
+    if (r->has_data) {
+        return "the agent does not read its own data folder";
     }
     if (r->hides) {
         return "a subfolder cannot be read; see the agent's log";

@@ -277,6 +277,26 @@ def test_the_root_folder_is_not_emptied(tmp_path):
     assert "would upload and delete its own file /data/lock" in last
 
 
+def test_the_data_folder_is_not_emptied_under_another_name(make_agent, tmp_path):
+    """A link that comes later hides it from the check at the start, as a container's second mount does."""
+    (tmp_path / "in").mkdir()
+    a = make_agent("--watch", f"{tmp_path}/in")
+    (tmp_path / "in").rmdir()
+    (tmp_path / "in").symlink_to(a.data)
+    wait_for(lambda: a.status()["watch_taken"] or "its own data folder" in a.status().get("source_error", ""))
+    assert (a.status()["watch_taken"], a.status()["watch_waiting"]) == (0, 0)
+
+
+def test_the_agent_does_not_delete_its_program(tmp_path):
+    (tmp_path / "in").mkdir()
+    shutil.copy(EDGE, tmp_path / "in/edge")
+    with subprocess.Popen(["./edge", "run", "--data", tmp_path / "data", "--recipient", AGE, "--watch", "."],
+                          cwd=tmp_path / "in", stderr=subprocess.PIPE, text=True) as agent:
+        last = next((line for line in agent.stderr if "own file" in line or "msg=ready" in line), "")
+        agent.kill()
+    assert "would upload and delete its own file" in last
+
+
 def test_the_longest_names(make_agent, tmp_path):
     folder = tmp_path / "in"
     folder.mkdir()
