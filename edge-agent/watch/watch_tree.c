@@ -702,7 +702,7 @@ const char *watch_tree_trouble(const struct watch_tree *t, unsigned root)
 void watch_tree_debt(const struct watch_tree *t, struct unspooled_debt *debt)
 {
     for (unsigned i = 0; i < t->root_count; i++) {
-        if (t->roots[i].hides) {
+        if (t->roots[i].hides || t->roots[i].too_deep) {
             debt->stuck =
                 "a watched folder cannot be read, and files may wait there; "
                 "see the agent's log";

@@ -174,3 +174,11 @@ def test_an_archive_is_read_again_only_after_a_second_for_each_file(make_device,
     assert d.status()["watch_taken"] == 903
     clock.skip(900)
     eventually(lambda: d.status()["watch_taken"] == 904)
+
+
+def test_a_flush_fails_if_a_folder_is_too_deep_to_be_read(make_device, tmp_path):
+    deep = tmp_path.joinpath("cam", *"d" * 17)
+    deep.mkdir(parents=True)
+    record(deep / "clip")
+    out = archive_of(make_device, tmp_path / "cam", "--watch-subfolders").command("flush")
+    assert out.returncode != 0 and "files may wait there" in out.stderr
