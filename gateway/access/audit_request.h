@@ -26,9 +26,11 @@ void audit_key(struct request *r, const char *operation, const char *bucket,
  * change. It waits for the entry; if the log cannot be written now, the entry
  * stays in the buffer. @detail has words of the form name=value. */
 void audit_change(struct request *r, const char *operation, const char *detail);
-/* Change the store's settings, and obey them at once. Waits. */
-int audit_set(struct request *r, const struct audit_settings *set,
-              struct err *err);
+/* Changes the store's settings from @read to @set, and obeys them at once.
+ * Waits. Returns ERR_PRECONDITION if the store no longer has @read, which a
+ * cluster before META_FORMAT_REPLACES cannot notice. */
+int audit_set(struct request *r, const struct audit_settings *read,
+              const struct audit_settings *set, struct err *err);
 
 /* Returns true if no valid signature says who has sent @r. */
 bool audit_is_stranger(const struct request *r);

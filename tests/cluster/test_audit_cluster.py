@@ -5,6 +5,7 @@ Method: three real servers; denied requests to each; godwit audit verify.
 """
 import json
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -72,6 +73,19 @@ def test_servers_write_one_chain_that_survives_the_leader():
         leader.start()
         for member in c.members:
             assert "are intact" in audit(member, "verify", "--key", key)
+
+
+def test_simultaneous_changes_of_the_settings_at_different_servers_all_count():
+    def change(index, name, value):
+        return c.raw(index).request("POST", path="/-/audit", query=[(name, value)]).status
+
+    with Cluster(3, flags=["--drives", "4", "--segment-bytes", "16MiB"]) as c, ThreadPoolExecutor(3) as pool:
+        for n in range(10):
+            wanted = {"level": ("writes", "none")[n % 2], "keys": ("hashed", "plain")[n % 2],
+                      "keep_ms": str((400 + n) * 86400000)}
+            assert list(pool.map(change, range(3), wanted, wanted.values())) == [200] * 3
+            state = json.loads(c.raw(0).request("GET", path="/-/audit", query=[("state", "")]).body)
+            assert {name: str(state[name]) for name in wanted} == wanted
 
 
 def test_changes_of_the_cluster_have_who_made_them():

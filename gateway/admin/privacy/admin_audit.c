@@ -35,6 +35,7 @@
 
 #define PAGE_DEFAULT 1000
 #define PAGE_MAX 5000
+#define TRIES_MAX 100 /* each fails only because another change succeeds */
 #define RESUME_BYTES_MAX 768 /* more than audit_check_save writes */
 
 static int show_state(struct request *r, struct err *err)
@@ -316,19 +317,36 @@ static int read_settings(struct request *r, struct audit_settings *set,
                : ADMIN_REPLIED;
 }
 
-/* The command has all settings, so a change must not come between the reading
- * and the proposal of another. The mutex orders only this server's requests. */
+/* Returns ERR_PRECONDITION if another change has come first. */
+static int change_once(struct request *r, struct err *err)
+{
+    struct meta_audit_state read;
+    struct audit_settings set;
+    int rc = meta_audit_state(r->store->meta, &read, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    set = read.set;
+    rc = read_settings(r, &set, err);
+    return rc == 0 ? audit_set(r, &read.set, &set, err) : rc;
+}
+
+/* The command has all settings. This server's changes take turns, so that only
+ * those of other servers make one start again. */
 static int change(struct request *r, struct err *err)
 {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-    struct meta_audit_state s;
-    int rc;
+    int rc = ERR_PRECONDITION;
 
     pthread_mutex_lock(&mutex);
-    rc = meta_audit_state(r->store->meta, &s, err);
-    rc = rc == 0 ? read_settings(r, &s.set, err) : rc;
-    rc = rc == 0 ? audit_set(r, &s.set, err) : rc;
+    for (int i = 0; i < TRIES_MAX && rc == ERR_PRECONDITION; i++) {
+        rc = change_once(r, err);
+    }
     pthread_mutex_unlock(&mutex);
+    if (rc == ERR_PRECONDITION) {
+        return err_set(err, ERR_BUSY, "the audit log's settings keep changing");
+    }
     return rc;
 }
 

@@ -18,7 +18,8 @@ void command_audit_draft(struct buf *out, const struct audit_entry *e);
 
 /* Appends entries to the audit log. The catalogue adds their numbers, times and
  * hashes. If @set is true, the command also changes the audit settings, and
- * records this change in the log. */
+ * records this change in the log. With the option `replaces`, it fails with
+ * ERR_PRECONDITION unless that is the digest of the stored settings. */
 struct command_audit_append {
     bool set;
     struct audit_settings settings;
@@ -29,6 +30,10 @@ FIELD_LIST(audit_append, FIELD_BOOL(set), FIELD_IF(set, true),
            FIELD_BOOL(settings.hash_keys), FIELD_IF(set, true),
            FIELD_U64(settings.keep_ms, FIELD_SIGNED),
            FIELD_ITEMS(drafts, draft, 0, META_AUDIT_BATCH_MAX))
+
+/* Writes the option `replaces` for @set to @digest, which has DIGEST_MAX bytes.
+ */
+void command_audit_digest(const struct audit_settings *set, uint8_t *digest);
 
 /* Stores a signed checkpoint of the audit log. The command also drops expired
  * entries from the start of the log, but only up to a checkpoint. The catalogue

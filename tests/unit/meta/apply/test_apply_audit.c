@@ -16,6 +16,7 @@
 #include <openssl/sha.h>
 
 #include "base/wire.h"
+#include "crypto/digest.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 
@@ -274,6 +275,38 @@ static void a_target_of_events_is_told_without_its_path(void **state)
     base_close(&b);
 }
 
+static int replace(struct base *b, const struct audit_settings *read,
+                   const struct audit_settings *set)
+{
+    uint8_t digest[DIGEST_MAX];
+
+    command_audit_digest(read, digest);
+    COMMAND(&b->command, AUDIT_APPEND, .set = true, .settings = *set);
+    command_add_more(&b->command, 0,
+                     &(struct command_more){.replaces = digest});
+    return go(b);
+}
+
+static void settings_replace_only_those_that_were_read(void **state)
+{
+    const struct audit_settings now = {AUDIT_LEVEL_ALL, true, DAY_MS};
+    const struct audit_settings others[] = {{AUDIT_LEVEL_WRITES, true, DAY_MS},
+                                            {AUDIT_LEVEL_ALL, false, DAY_MS},
+                                            {AUDIT_LEVEL_ALL, true, 0}};
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    assert_int_equal(settings(&b, &now), 0);
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(replace(&b, &others[i], &others[i]), ERR_PRECONDITION);
+    }
+    assert_int_equal(number(&b, "SELECT count(*) FROM audit"), 1);
+    assert_int_equal(replace(&b, &now, &others[2]), 0);
+    assert_int_equal(number(&b, "SELECT keep FROM audit_state"), 0);
+    base_close(&b);
+}
+
 static void settings_change_by_an_entry_only(void **state)
 {
     struct audit_settings set = {AUDIT_LEVEL_ALL, true, 5 * DAY_MS};
@@ -467,6 +500,7 @@ int main(void)
         cmocka_unit_test(a_refused_change_leaves_nothing),
         cmocka_unit_test(a_change_tells_who_and_no_secret),
         cmocka_unit_test(a_target_of_events_is_told_without_its_path),
+        cmocka_unit_test(settings_replace_only_those_that_were_read),
         cmocka_unit_test(settings_change_by_an_entry_only),
         cmocka_unit_test(a_checkpoint_is_of_what_is_there),
         cmocka_unit_test(what_is_old_is_cut_at_a_checkpoint_which_stays),
