@@ -332,6 +332,10 @@ static size_t take_head(struct connection *c, const uint8_t *p, size_t len)
     struct err err;
     int status = 400;
 
+    /* Some clients end a body with an empty line (RFC 9112, section 2.2). */
+    if (len >= 2 && memcmp(p, "\r\n", 2) == 0) {
+        return 2;
+    }
     /* A TLS handshake begins with this byte, and has no end of headers. */
     if (len > 0 && p[0] == 0x16) {
         c->answered = false;

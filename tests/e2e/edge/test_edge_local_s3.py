@@ -334,3 +334,10 @@ def test_the_start_of_an_upload_can_announce_a_checksum_of_the_whole(make_agent)
         etag = a.put(key + "&partNumber=1", b"abc")["ETag"]
         parts = f"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part></CompleteMultipartUpload>"
         assert a.ask("POST", "/" + key, parts.encode(), {"x-amz-checksum-crc32": b64(crc.to_bytes(4, "big"))})[0] == status
+
+
+def test_an_empty_line_after_a_body_does_not_spoil_the_next_request(make_agent):
+    a = make_agent()
+    put = b"PUT /bucket/%s HTTP/1.1\r\nHost: agent\r\nContent-Length: 1\r\n%s\r\n7\r\n"
+    assert a.raw(put % (b"a", b"") + put % (b"b", b"Connection: close\r\n")).count(b"HTTP/1.1 200") == 2
+    assert a.keys("bucket") == ["a", "b"]
