@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
@@ -28,7 +29,8 @@
 /* The last slot takes the labels that find no other, and ends with each write.
  * To close a waiting group instead would thrash when subjects take turns. */
 #define SLOTS (GATHER_GROUPS_MAX + 1)
-#define OWN_META 3 /* fields that pieces have too */
+#define OWN_META 3                      /* fields that pieces have too */
+#define LABEL_MAX (INTAKE_META_MAX + 2) /* with the subject and sorted-by */
 /* An object is sparse if its wait ends with so few readings. The status names a
  * rule after so many of them in a row. */
 #define SPARSE_READINGS 2
@@ -238,7 +240,7 @@ static int store(struct gather *g, struct group *group,
                  const struct start *from, uint8_t lane, struct err *err)
 {
     char first[TEXT_TIME_MAX], last[TEXT_TIME_MAX];
-    const char *meta[2 * INTAKE_META_MAX] = {
+    const char *meta[2 * (OWN_META + 1 + LABEL_MAX)] = {
         EDGE_READINGS, DECIMAL(group->count - from->count),
         EDGE_FIRST,    text_iso8601(from->time_ms, first),
         EDGE_LAST,     text_iso8601(group->last_ms, last),
@@ -258,6 +260,7 @@ static int store(struct gather *g, struct group *group,
     int code;
 
     for (size_t at = 0; at < group->label.len; texts++) {
+        CHECK(texts < sizeof meta / sizeof meta[0]);
         meta[texts] = (const char *)group->label.data + at;
         at += strlen(meta[texts]) + 1;
     }

@@ -1,7 +1,7 @@
 #include "edge-agent/intake/subject.h"
 
+#include <ctype.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/buf.h"
 #include "base/json/json_content.h"
@@ -45,16 +45,33 @@ static bool has_member(const struct json_node *parent, const char *field)
     return false;
 }
 
+/* Skips NUL bytes, with which UTF-16 and UTF-32 pad each letter. */
+static bool begins_with(const uint8_t *p, const uint8_t *end, const char *word)
+{
+    for (; p < end && *word != '\0'; p++) {
+        if (*p != 0 && tolower(*p) != tolower((unsigned char)*word++)) {
+            return false;
+        }
+    }
+    return *word == '\0';
+}
+
 static bool has_word(const struct buf *text, const char *word)
 {
-    size_t len = strlen(word);
-
-    for (size_t at = 0; at + len <= text->len; at++) {
-        if (strncasecmp((const char *)text->data + at, word, len) == 0) {
+    for (size_t at = 0; at < text->len; at++) {
+        if (text->data[at] != 0 &&
+            begins_with(text->data + at, text->data + text->len, word)) {
             return true;
         }
     }
     return false;
+}
+
+/* Returns true if @text begins as gzip (RFC 1952) or zstd (RFC 8878) does. */
+static bool is_compressed(const struct buf *text)
+{
+    return text->len > 4 && (memcmp(text->data, "\x1f\x8b\x08", 3) == 0 ||
+                             memcmp(text->data, "\x28\xb5\x2f\xfd", 4) == 0);
 }
 
 struct subject subject_find(const struct intake_rules *rules, const char *field,
@@ -80,6 +97,9 @@ struct subject subject_find(const struct intake_rules *rules, const char *field,
     }
     if (text == NULL) {
         return (struct subject){.hidden = "the reading is too large"};
+    }
+    if (is_compressed(text)) {
+        return (struct subject){.hidden = "the reading is compressed"};
     }
     tree = redact_parse(text);
     n = json_tree_member(json_tree_root(tree), field);

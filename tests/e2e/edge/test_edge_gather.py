@@ -5,6 +5,7 @@ Method: an agent at a real store whose bucket keeps versions, and a broker that
 the test plays byte by byte.
 """
 import base64
+import gzip
 import json
 import socket
 
@@ -304,3 +305,23 @@ def test_a_repeated_header_does_not_spoil_the_subject(make_device):
     d.flush()
     assert [d.read(name)[1]["Metadata"]["person"] for name in ("same", "empty")] == ["5", "5"]
     assert d.read("other")[1]["Metadata"]["unsorted-by"] == "person"
+
+
+def test_a_compressed_or_wide_reading_is_not_taken_for_nobodys(make_device):
+    d = make_device("--reveal-subject", "person")
+    give(d, {"gather": [{"subject": "person"}]})
+    text = '{"person": 17}'
+    for name, body in {"gzip": gzip.compress(text.encode() * 9), "zstd": b"\x28\xb5\x2f\xfd\0",
+                       "wide": text.encode("utf-16"), "nobody": b"\x1f\0p\0e\0"}.items():
+        d.give(name, body)
+    d.flush()
+    assert sorted(([r["key"] for r in lines], label) for label, lines in labelled(d)) == [
+        (["gzip", "zstd", "wide"], {}), (["nobody"], {"sorted-by": "person"})]
+
+
+def test_a_label_of_too_many_fields_is_refused(make_device):
+    d = make_device()
+    give(d, {"gather": [{"subject": "person"}]})
+    head = b"PUT /this-device/r HTTP/1.1\r\nHost: agent\r\nConnection: close\r\nContent-Length: 0\r\n"
+    assert d.raw(head + b"x-amz-meta-purpose: a\r\n" * 32 + b"\r\n").startswith(b"HTTP/1.1 400")
+    d.give("r", "1")
