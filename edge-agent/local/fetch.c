@@ -75,7 +75,8 @@ static void answer(struct ask *a, int code, const char *why,
     void *arg = a->arg;
 
     end_ask(a);
-    done(arg, code, why, info, bytes, current);
+    /* A missing file of the cache does not mean that the object is missing. */
+    done(arg, code == ERR_NOT_FOUND ? ERR_IO : code, why, info, bytes, current);
 }
 
 /* From the cache, if it is there. */
@@ -284,6 +285,8 @@ static void take_bytes(struct fetch *f, const struct uplink_answer *a)
         take_fields(f, a->head, total);
         if (f->head) {
             if (who != NULL && who->head) { /* who wants all is next */
+                /* Its reads must not get an older copy than it is told of. */
+                cache_drop(f->cache, (char *)f->name.data, f->name.len);
                 answer(who, 0, "", &f->info, NULL, true);
             }
             end_exchange(f);

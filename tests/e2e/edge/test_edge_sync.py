@@ -671,6 +671,25 @@ def test_a_get_is_not_answered_by_what_a_head_asked(make_device, gateway):
     assert len(asked) == 3
 
 
+def test_a_copy_is_not_given_after_a_head_has_told_of_a_newer_one(make_device, gateway):
+    """Clients plan their ranges by a HEAD, and would take the old bytes for the new object."""
+    d = make_device("--cache", "8MiB")
+    answers = [lambda h: h.answer(200, b"old and long", ETag='"1"'),
+               lambda h: h.answer(206, b"n", ETag='"2"', Content_Range="bytes 0-0/3"),
+               lambda h: h.answer(503)]
+    gateway.fault = lambda h, path: (lambda h, _: answers.pop(0)(h)) if path == "/inbox/key" else None
+    assert d.ask("GET", "/inbox/key")[1] == b"old and long"
+    assert d.ask("HEAD", "/inbox/key")[2]["Content-Length"] == "3"
+    assert d.ask("GET", "/inbox/key", headers={"Range": "bytes=0-2"})[0] == 503
+
+
+def test_a_missing_cache_folder_is_no_missing_object(make_device, gateway):
+    d = make_device("--cache", "8MiB")
+    gateway.fault = lambda h, path: (lambda h, _: h.answer(200, b"1", ETag='"1"')) if path == "/inbox/key" else None
+    os.rmdir(os.path.join(d.data, "cache"))
+    assert d.ask("GET", "/inbox/key")[0] == 500
+
+
 # ---- time, hours, certificates, settings ----
 
 def test_a_certificate_is_renewed_before_it_ends(make_device, gateway):
