@@ -4,15 +4,18 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/files/fs.h"
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/damage/meta_damage.h"
 #include "meta/db/stage.h"
 #include "meta/meta.h"
+#include "meta/meta_groups.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "object/drives.h"
 #include "object/object_gc.h"
+#include "store/open/drive_set.h"
 #include "store/open/folders.h"
 #include "store/open/marks.h"
 #include "store/open/open.h"
@@ -180,12 +183,37 @@ static int verify_pages(struct verify *v, struct err *err)
     return rc;
 }
 
+/* Opening would make an empty partition, in which nothing is wrong. If only its
+ * database is gone, the opening rebuilds that from the log, or fails. */
+static int check_partitions(const struct store *store, struct err *err)
+{
+    char *top = mem_printf("%s/meta", store->options->data);
+    int rc = 0;
+
+    for (unsigned i = 1; i < store->partitions && rc == 0; i++) {
+        char *dir = meta_partition_dir(top, i);
+        if (!fs_has(dir, "catalogue.db") && !fs_has(dir, "vote")) {
+            rc = err_set(err, ERR_NOT_FOUND,
+                         "%s/catalogue.db: the database is missing, and so is "
+                         "its log: run \"godwit catalogue restore\" with "
+                         "--from-drives or a backup",
+                         dir);
+        }
+        free(dir);
+    }
+    free(top);
+    return rc;
+}
+
 static int open_store(struct verify *v, struct err *err)
 {
     struct store *store = v->store;
 
     if (!store_is_member(store->options)) {
-        return store_open_alone(store, err);
+        int rc = drive_set_has_catalogue(store->options->data)
+                     ? check_partitions(store, err)
+                     : 0;
+        return rc == 0 ? store_open_alone(store, err) : rc;
     }
     if (v->repair) {
         return err_set(err, ERR_BAD_INPUT,

@@ -171,6 +171,23 @@ def test_verify_does_not_take_a_missing_database_for_an_empty_one(make_server):
         assert not os.path.exists(path)
 
 
+def test_verify_notices_that_a_single_server_has_lost_a_partition(make_server):
+    s = make_server("--partitions", "3")
+    raw = s.raw()
+    assert raw.request("PUT", "kept").status == 200
+    for i in range(20):
+        assert raw.put("kept", f"k{i}", b"x").status == 200
+    s.stop()
+    lost = f"{s.data}/meta/partition-1"
+    shutil.rmtree(lost)
+    result = s.verify(check=False)
+    assert result.returncode != 0
+    assert f"{lost}/catalogue.db: the database is missing" in result.stdout.decode()
+    assert not os.path.exists(lost)
+    assert catalogue("restore", "--data", s.data, "--from-drives", "--force", "--yes") == 0
+    assert len(s.start().raw().list_keys("kept")) == 20
+
+
 def test_a_device_delivers_each_once_to_all_partitions():
     with tls_server(["--partitions", "5"]) as server:
         server.client().create_bucket(Bucket="fleet")
