@@ -31,6 +31,7 @@
 #include "meta/restore/going_back.h"
 #include "meta/restore/lost_revocations.h"
 #include "meta/restore/meta_aside.h"
+#include "meta/restore/owners.h"
 #include "meta/restore/renames.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/restore_rules.h"
@@ -707,6 +708,7 @@ static int build(struct meta_rebuild *r, struct making *m, struct err *err)
         window_admit(r->source, &r->until_ms, &s.report);
     }
     rc = fill(r, m, err);
+    rc = rc == 0 ? owners_settle(m->dir, r->partitions, &s.report, err) : rc;
     s.partitions = r->partitions;
     m->undone =
         (struct undone){.span = r->readings_span, .as_of_ms = r->made_ms};

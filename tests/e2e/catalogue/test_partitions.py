@@ -2,6 +2,7 @@
 Method: a real server with five; all that names several keys at once; kill -9.
 PARTITIONS=5 runs every other file of these tests so, too."""
 import collections
+import json
 import os
 import re
 import shutil
@@ -9,6 +10,7 @@ import subprocess
 
 import pytest
 
+from rig.access.users import KEYS
 from rig.edge.edge_device import (REPEATED, STORED, Device, Item, edge, encode,
                                   tls_server)
 from rig.server import Server, environment, free_port, run_godwit
@@ -186,6 +188,42 @@ def test_verify_notices_that_a_single_server_has_lost_a_partition(make_server):
     assert not os.path.exists(lost)
     assert catalogue("restore", "--data", s.data, "--from-drives", "--force", "--yes") == 0
     assert len(s.start().raw().list_keys("kept")) == 20
+
+
+def test_a_restored_bucket_with_another_accounts_objects_goes_to_root(make_server, tmp_path):
+    """A backup copies the first partition first, so it is the oldest."""
+    s = make_server("--partitions", "2")
+    for name, (key, secret) in KEYS.items():
+        s.cli("user", "add", name, "--access-key", key, "--secret-key", secret)
+    alice, bob = s.client(*KEYS["alice"]), s.client(*KEYS["bob"])
+    for bucket in "twice", "empty", "same":
+        alice.create_bucket(Bucket=bucket)
+    s.cli("bucket", "set", "twice", "--public-read", "on")
+    s.stop()
+    meta, old, new = f"{s.data}/meta", tmp_path / "old", tmp_path / "new"
+    shutil.copytree(meta, old)
+    s.start()
+    for bucket in "twice", "empty":
+        alice.delete_bucket(Bucket=bucket)
+        bob.create_bucket(Bucket=bucket)
+    for i in range(8):
+        bob.put_object(Bucket="twice", Key=f"k{i}", Body=b"private")
+        alice.put_object(Bucket="same", Key=f"k{i}", Body=b"own")
+    s.stop()
+    shutil.move(meta, new)
+    shutil.copytree(old, meta, ignore=shutil.ignore_patterns("partition-1"))
+    shutil.copytree(new / "partition-1", f"{meta}/partition-1")
+    backup = str(tmp_path / "backup")
+    assert catalogue("backup", "--data", s.data, "--output", backup) == 0
+    said = run_godwit("catalogue", "restore", "--data", s.data, "--from", backup, "--force", "--yes")
+    assert said.returncode == 0, said
+    key = keys_of(s.start().client(), "twice")[0]
+    with refused(403, "AccessDenied"):
+        alice.get_object(Bucket="twice", Key=key)
+    assert json.loads(s.cli("bucket", "show", "twice", "--json").stdout)["public_read"] == "off"
+    assert s.client().get_object(Bucket="twice", Key=key)["Body"].read() == b"private"
+    assert [b["Name"] for b in alice.list_buckets()["Buckets"]] == ["empty", "same"]
+    assert "The bucket twice goes to root" in said.stdout
 
 
 def test_a_device_delivers_each_once_to_all_partitions():
