@@ -3,8 +3,8 @@
 import { admin, adminMaybe, all, may, parseXml, s3, saveSetting, setting, settingNotices, text,
   unchanged, xml, xmlText } from "./api.js";
 import { remove, tabs, usageOf, visibleBuckets } from "./buckets.js";
-import { ask, badge, button, card, changed, choice, Declined, div, facts, field, h, hint, notice,
-  pageOf, panel, para, say, small, table, told, warnings } from "./dom.js";
+import { ask, badge, button, card, choice, Declined, div, facts, field, h, hint, notice, pageOf,
+  panel, para, report, small, table, told, warnings } from "./dom.js";
 import { some, span } from "./format.js";
 import { notifications } from "./notify.js";
 import { bucketPolicy } from "./policy.js";
@@ -22,8 +22,7 @@ const CIPHERS = [["", "None"], ["AES256", "SSE-S3, with the default master key"]
  */
 async function change(dialog) {
   if (!await ask(dialog)) return;
-  say("The setting was saved.");
-  changed();
+  report("The setting was saved.");
 }
 
 // ---- sections ----

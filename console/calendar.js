@@ -2,8 +2,8 @@
 
 import { pathOf, send } from "./api.js";
 import { tabs } from "./buckets.js";
-import { aside, button, card, div, empty, h, hint, pageOf, para, small, table,
-  told } from "./dom.js";
+import { aside, big, button, card, div, empty, h, hint, pageOf, para, small, table, told
+  } from "./dom.js";
 import { count, end, kept, size, some } from "./format.js";
 
 const PAGES = 10; // of a thousand versions, before somebody says to go on
@@ -79,7 +79,7 @@ export async function show([bucket, prefix = ""], signal) {
   const openDay = (at) => open(day.format(at), [...new Set([...days.get(at).free,
     ...days.get(at).gone])]);
   const tile = (title, list, words) => card(title,
-    h("p", { class: "big" }, sum(list) || "None"), hint(words, " ", list.length > 0 &&
+    big(sum(list) || "None"), hint(words, " ", list.length > 0 &&
       small("Show", title.toLowerCase(), () => open(title, list))));
 
   function draw() {

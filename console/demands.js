@@ -5,7 +5,7 @@ import { admin, dryRun } from "./api.js";
 import { tabs } from "./buckets.js";
 import { calendar } from "./calendar.js";
 import { difference, editor, parseJson } from "./document.js";
-import { card, choice, div, facts, field, h, hint, row, table, warnings } from "./dom.js";
+import { card, caution, choice, div, facts, field, h, hint, row, table, warnings } from "./dom.js";
 import { count, end, kept, period, size, some, time } from "./format.js";
 import { modeField } from "./retention.js";
 
@@ -71,7 +71,7 @@ const effect = (d) => [h("h3", {}, "Effect on stored objects"), [
   ...d.refused.map((why) => `The server will refuse this policy: ${why}`),
   d.outside[0] && `These servers are outside the allowed zones: ${
     d.outside.map((s) => s.name).join(", ")}.`,
-].filter(Boolean).map((words) => h("p", { class: "warn" }, words)),
+].filter(Boolean).map((words) => caution(words)),
 facts([["Versions checked", count(d.versions)],
   ["Protected from deletion", count(d.held + d.retained)],
   ["Deleted at once", d.due > 0 ? `${some(d.due, "version")}, ${size(d.due_bytes)}` : "None"],

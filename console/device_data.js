@@ -1,7 +1,7 @@
 // What a device has delivered: its newest objects, and plots of the numbers in them.
 
 import { isReachable, pathOf, send } from "./api.js";
-import { aside, card, div, h, hint, pageOf, svg, table } from "./dom.js";
+import { aside, card, caution, div, h, hint, pageOf, svg, table } from "./dom.js";
 import { size, some, time } from "./format.js";
 import { newest, PARTIAL } from "./listing.js";
 
@@ -20,7 +20,7 @@ const newestOf = ({ name, settings: { bucket, prefix } }, condition, signal) =>
 export async function newestObjects(d, signal) {
   const { bucket, prefix } = d.settings;
   const { objects, partial } = await newestOf(d, "", signal);
-  return [partial && h("p", { class: "warn" }, PARTIAL), objects.length === 0
+  return [partial && caution(PARTIAL), objects.length === 0
     ? hint(`No object of this device that you may read was found in ${bucket}/${prefix}.`)
     : table("Newest objects", [["Name"], ["Size", "number"], ["Received", "side"]],
       objects.map((o) => [h("a", { class: "main", href: pageOf("object", bucket, o.key) },

@@ -1,10 +1,10 @@
 // Groups of devices, and the terms on which a device or a group delivers.
 
-import { admin, stored } from "./api.js";
+import { admin, stored, vacant } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
-import { ask, button, card, changed, check, choice, command, crumbs, div, empty, facts, field, h,
-  head, pageOf, para, sure, warn } from "./dom.js";
+import { ask, big, button, card, changed, check, choice, command, crumbs, div, empty, facts, field,
+  h, head, pageOf, para, sure, warn } from "./dom.js";
 import { count, size, time } from "./format.js";
 import { filtered } from "./pages.js";
 import { groupParcelCard } from "./parcels.js";
@@ -16,8 +16,11 @@ export const tabs = (/** @type {string} */ here) =>
 
 /** @returns {Promise<any[]>} */
 export const allGroups = async () => (await admin("GET", "devices/groups")).groups;
-const storedPolicy = async (/** @type {string} */ name) =>
-  (await stored("devices/groups", name, "groups"))?.policy;
+const storedGroup = (/** @type {string} */ name) => stored("devices/groups", name, "groups");
+const storedPolicy = async (/** @type {string} */ name) => (await storedGroup(name))?.policy;
+
+export const keyList = (/** @type {string[]} */ keys) =>
+  keys.map((key) => h("div", {}, h("code", {}, key)));
 
 /** @param {string} below what the prefix means */
 export const termFields = async (below) => [
@@ -51,9 +54,7 @@ export const warnOfPattern = (prefix) => /\*|\/[#+]\//.test(`/${prefix}/`) && wa
 const create = async () => ask({ title: "Create a group", verb: "Create",
   body: await termFields("Each device writes below PREFIX/DEVICE/."),
   act: async (form) => {
-    if ((await allGroups()).some((g) => g.name === form.name)) {
-      throw new Error(`The group ${form.name} already exists.`);
-    }
+    await vacant(`The group ${form.name}`, storedGroup(form.name));
     await admin("POST", "devices/groups", {}, { body: termsOf(form) });
     warnOfPattern(form.prefix);
     location.hash = pageOf("device-groups", form.name);
@@ -94,13 +95,13 @@ const one = (g, now, parcel) => ({ title: g.name, content: [
   // The code of a group with sealed names carries a key, which the console never has.
   !g.defaults.names && button("Add devices", () => code(g.name), "primary")),
   div("tiles",
-    card("Devices", h("p", { class: "big" }, count(g.devices)),
+    card("Devices", big(count(g.devices)),
       facts([["Overdue", count(g.overdue)], ["Not delivered yet", size(g.backlog_bytes)]], "counts"),
       h("a", { href: pageOf("device-search", `group:${g.name}`) }, "Show the devices")),
     card("New devices", facts([
       ["Write to", `${g.defaults.bucket}/${g.defaults.prefix}DEVICE/`],
       ["Encrypt for", g.defaults.seal === "cluster" ? "The cluster only"
-        : g.defaults.recipients.map((/** @type {string} */ key) => h("div", {}, h("code", {}, key)))],
+        : keyList(g.defaults.recipients)],
       ["Enrolment code", g.code_uses > 0 && g.code_expires_ms > now
         ? `For ${count(g.code_uses)} more, until ${time(g.code_expires_ms)}` : "None"]]))),
   parcel,

@@ -2,8 +2,8 @@
 // the user has changed, so it keeps every member that it does not know.
 
 import { admin, send, unchanged } from "./api.js";
-import { parseJson } from "./document.js";
-import { ask, button, changed, choice, Declined, div, facts, field, h, hint, panel, say, small,
+import { editText, parseJson } from "./document.js";
+import { ask, button, choice, Declined, div, facts, field, h, hint, panel, report, small,
   warn } from "./dom.js";
 import { period } from "./format.js";
 
@@ -136,12 +136,8 @@ export function policyCard(whose, policy, effect, reread) {
         await unchanged(policy, reread());
         await admin("POST", "devices/policy", whose, { body: JSON.stringify(next) });
       } })) throw new Declined();
+    return "The policy was saved. A device gets it with its next report.";
   }
-  const report = (/** @type {unknown} */ saved) => {
-    if (!saved) return;
-    say("The policy was saved. A device gets it with its next report.");
-    changed();
-  };
   const form = () => {
     const draft = structuredClone(policy);
     return ask({ title: "Edit the policy", verb: "Review", wide: true, act: () => commit(draft),
@@ -153,10 +149,8 @@ export function policyCard(whose, policy, effect, reread) {
       ruleList(draft, "Keep", KEEP, "These objects stay on the device until they are asked for, and " +
         "the oldest make room. Leave out the device's own prefix; an empty field covers all keys.")] }).then(report);
   };
-  const raw = () => ask({ title: "Policy as JSON", verb: "Review", wide: true,
-    body: [h("textarea", { name: "document", "aria-label": "Policy as JSON",
-      value: JSON.stringify(policy, null, 2) }), hint("Leave it empty to remove the policy.")],
-    act: (given) => commit(parseJson(given.document.trim() || "{}")) }).then(report);
+  const raw = () => editText("Policy as JSON", "policy", JSON.stringify(policy, null, 2),
+    (/** @type {string} */ text) => commit(parseJson(text || "{}")));
   const values = leaves(policy);
 
   return panel("Policy", [button("Edit as JSON", raw, "small"), button("Edit policy", form, "small")],

@@ -2,10 +2,10 @@
 
 import { admin, adminMaybe } from "./api.js";
 import { newestObjects, recentReadings } from "./device_data.js";
-import { allGroups, showCode, tabs, termFields, termsOf, warnOfPattern } from "./device_groups.js";
+import { allGroups, keyList, showCode, tabs, termFields, termsOf, warnOfPattern } from "./device_groups.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
-import { aside, ask, badge, button, card, changed, choice, crumbs, Declined, div, empty,
-  facts, field, h, head, hint, notice, pageOf, para, sure, table, told } from "./dom.js";
+import { aside, ask, badge, big, button, card, caution, changed, choice, crumbs, Declined, div,
+  empty, facts, field, h, head, hint, notice, pageOf, para, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 import { adminAll, ROWS } from "./pages.js";
 import { parcelCard } from "./parcels.js";
@@ -43,8 +43,7 @@ function state(d, now) {
 const rights = ({ bucket, prefix, read, seal, recipients, write_only: writeOnly }) => [
   `Can ${read ? "read and write" : "write to"} ${bucket}/${prefix}, ` +
     `${writeOnly ? "but not" : "and"} delete there; encrypts for `,
-  seal === "cluster" ? "the cluster"
-    : recipients.map((/** @type {string} */ key) => h("div", {}, h("code", {}, key)))];
+  seal === "cluster" ? "the cluster" : keyList(recipients)];
 
 /**
  * Enrols a device that exists again on new terms, if the user agrees.
@@ -55,7 +54,7 @@ async function replace(body) {
   const { devices: [d] } = await get(terms.name);
   return ask({ title: `The device ${d.name} already exists`, verb: "Replace its rights",
     danger: true, act: () => admin("POST", "devices", {}, { body }), body: [
-      h("p", { class: "warn" }, "If you go on, this device gets the new rights at once, and ",
+      caution("If you go on, this device gets the new rights at once, and ",
         "whoever uses the new code takes its place. To add another device, choose another name."),
       facts([["Now", rights({ ...d.settings, seal: d.settings.format,
         read: d.policy.includes("s3:GetObject") })], ["Afterwards", rights(terms)]])] });
@@ -136,7 +135,7 @@ async function one(name, signal) {
         "device shows why it cannot reach the cluster." }),
     div("tiles",
       d.report && card("Not delivered yet",
-        h("p", { class: "big" }, count(r.backlog_objects),
+        big(count(r.backlog_objects),
           aside(` object${r.backlog_objects === 1 ? "" : "s"}, ${size(r.backlog_bytes ?? 0)}`)),
         facts([r.oldest_ms > 0 && ["Oldest", ago(r.oldest_ms, now)],
           hours && ["Hours (UTC)", hours], ["Delivered", count(r.delivered)],
@@ -162,8 +161,7 @@ async function one(name, signal) {
       await parcelCard(d, signal),
       card("Permissions", facts([
         ["Can write to", `${d.settings.bucket}/${d.settings.prefix}`],
-        ["Encrypts for", recipients.length > 0
-          ? recipients.map((k) => h("code", {}, k)) : "The cluster only"],
+        ["Encrypts for", recipients.length > 0 ? keyList(recipients) : "The cluster only"],
         r.settings_error && ["Changed settings ignored", r.settings_error],
         ["Policy", d.policy_state === "foreign"
           ? "The device follows a policy that this store does not have. Save the policy again."

@@ -2,8 +2,7 @@
 // raw document one click away, and a review of the consequences before anything is saved.
 
 import { unchanged } from "./api.js";
-import { ask, button, changed, Declined, h, hint, panel, say, small, table, told, warnings } from
-  "./dom.js";
+import { ask, button, Declined, h, hint, panel, report, small, table, told, warnings } from "./dom.js";
 
 /** @typedef {Record<string, string>} Form */
 /** @typedef {{ body: unknown[], title?: string, verb?: string, danger?: boolean }} Review */
@@ -29,6 +28,12 @@ import { ask, button, changed, Declined, h, hint, panel, say, small, table, told
  * @property {() => Promise<string>} reread gets the document that is stored now
  */
 
+/** @type {(title: string, noun: string, value: string, commit: Function) => Promise<void>} */
+export const editText = (title, noun, value, commit) => ask({ title, verb: "Review", wide: true,
+  body: [h("textarea", { name: "document", "aria-label": title, value }),
+    hint(`Leave it empty to remove the ${noun}.`)],
+  act: (form) => commit(form.document.trim()) }).then(report);
+
 /**
  * @template Rule
  * @param {Kind<Rule>} kind @param {string} current the stored document, "" for none
@@ -48,17 +53,9 @@ export function editor(kind, current) {
     }
     if (!await ask({ title: "Save these changes?", ...review,
       act: () => unchanged(current, kind.reread()).then(() => kind.save(document)) })) throw new Declined();
-    return true;
+    return `${title}: the changes were saved.`;
   }
-  const report = (/** @type {unknown} */ saved) => {
-    if (!saved) return;
-    say(`${title}: the changes were saved.`);
-    changed();
-  };
-  const raw = () => ask({ title: `${title} as ${syntax}`, verb: "Review", wide: true,
-    body: [h("textarea", { name: "document", "aria-label": `${title} as ${syntax}`,
-      value: kind.write(rules) }), hint("Leave it empty to remove the document.")],
-    act: (/** @type {Form} */ form) => commit(form.document.trim()) }).then(report);
+  const raw = () => editText(`${title} as ${syntax}`, "document", kind.write(rules), commit);
   const edit = async (/** @type {Rule | undefined} */ old) => {
     const body = await kind.fields(old);
     return !body ? raw() : ask({ title: `${old ? "Edit" : "Add a"} ${noun}`, verb: "Review", body,

@@ -140,6 +140,13 @@ export const pageOf = (...parts) =>
 // A page has changed something: draw it anew.
 export const changed = () => dispatchEvent(new Event("godwit-changed"));
 
+/** Says what was @done, unless the user left the dialog. @param {string | null} done */
+export function report(done) {
+  if (!done) return;
+  say(done);
+  changed();
+}
+
 // ---- messages ----
 
 const MESSAGE_MS = 6000;
@@ -163,8 +170,7 @@ export function say(message, level = "good", outlastsDialog = false) {
 const sentence = (words) => `Warning: ${words}.`;
 
 // The server words all warnings. A dialog shows those of a dry run.
-export const warnings = (notices = []) =>
-  notices.map((words) => h("p", { class: "warn" }, sentence(words)));
+export const warnings = (notices = []) => notices.map((words) => caution(sentence(words)));
 
 // Shows the warnings of a change, except those that the open dialog has shown already.
 // With @adds, those of the action's earlier steps stay.
@@ -259,6 +265,8 @@ export const panel = (title, actions, ...more) =>
 export const card = (title, ...more) =>
   h("section", { class: "card" }, h("h2", {}, title), more);
 export const hint = (...words) => h("p", { class: "hint" }, words);
+export const caution = (...words) => h("p", { class: "warn" }, words);
+export const big = (...words) => h("p", { class: "big" }, words);
 export const facts = (rows, kind = "") =>
   h("dl", { class: `facts ${kind}` }, rows.filter(Boolean).map(([name, value]) =>
     h("div", {}, h("dt", {}, name), h("dd", {}, value))));

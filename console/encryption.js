@@ -1,8 +1,8 @@
 // Master keys encrypt the key of each encrypted object, and the root key encrypts them.
 
 import { admin, over } from "./api.js";
-import { ask, badge, button, changed, command, facts, field, h, head, hint, panel, para, small,
-  sure, table, told } from "./dom.js";
+import { ask, badge, button, caution, changed, command, facts, field, h, head, hint, panel, para,
+  small, sure, table, told } from "./dom.js";
 import { some, time } from "./format.js";
 
 /**
@@ -49,7 +49,7 @@ const rootCard = (root) => panel("Root key", root.mark && button("Replace…", c
     : badge("good", "In use")],
   ["Fingerprint", h("code", {}, root.mark)], ["Source", h("code", {}, root.source)],
   root.changed_ms > 0 && ["Replaced", time(root.changed_ms)]])
-    : h("p", { class: "warn" }, "This server has no root key and cannot read encrypted objects. ",
+    : caution("This server has no root key and cannot read encrypted objects. ",
       "Start it with that key or, if the key is lost, run ", h("code", {}, "godwit kms root rotate"),
       "."),
   hint("The root key encrypts the master keys. Keep a copy of it apart from your backups: ",

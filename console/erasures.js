@@ -2,8 +2,8 @@
 
 import { admin, dryRun, send } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
-import { aside, ask, badge, button, changed, choice, empty, facts, field, h, head, hint, live, para,
-  redraw, say, small, table, told, warn, warnings } from "./dom.js";
+import { aside, ask, badge, button, caution, changed, choice, empty, facts, field, h, head, hint,
+  live, para, redraw, report, small, table, told, warn, warnings } from "./dom.js";
 import { count, size, some, time } from "./format.js";
 import { adminAll, ROWS, showMore } from "./pages.js";
 
@@ -26,7 +26,7 @@ function subject({ selector, key, field, value }) {
 function named({ names, versions, held, retained }) {
   if (!names) return hint("The objects are not named, because you may not list their versions.");
   const left = versions + held + retained - names.length;
-  return names.length === 0 ? h("p", { class: "warn" }, "No stored object matches.")
+  return names.length === 0 ? caution("No stored object matches.")
     : [h("ul", { class: "names few", tabindex: "0", "aria-label": "Versions to erase" },
       names.map((v) => h("li", {}, h("b", {}, v.key), aside(
         ` ${v.delete_marker ? "delete marker" : size(v.bytes)}, ${time(v.modified_ms)}`,
@@ -77,8 +77,7 @@ async function begin(bucket) {
     act: () => admin("POST", "erasures", all),
   });
   if (gone) {
-    say("The erasure has started.");
-    changed();
+    report("The erasure has started.");
     warn(await leftBy(gone.id, { left: "devices" }));
   }
 }

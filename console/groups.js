@@ -1,7 +1,7 @@
 // Groups of users. The policy of a group applies to each of its members.
 
 import { admin } from "./api.js";
-import { ask, button, card, changed, choice, crumbs, h, head, hint, pageOf, row, small,
+import { ask, button, card, caution, changed, choice, crumbs, h, head, hint, pageOf, row, small,
   sure, table, told } from "./dom.js";
 import { time } from "./format.js";
 import { identityPolicy, otherPolicies } from "./policy.js";
@@ -15,7 +15,7 @@ export async function add() {
   if (!made) return;
   if (made.name_warning) {
     await ask({ title: "The name has two meanings",
-      body: h("p", { class: "warn" }, `Note that ${made.name_warning}.`) });
+      body: caution(`Note that ${made.name_warning}.`) });
   }
   location.hash = pageOf("groups", made.name);
 }
@@ -52,7 +52,7 @@ export async function show([full], signal) {
     head(name, button("Delete group", () => remove(full).catch(told))),
     hint(`Created ${time(g.created_ms)}`,
       account ? ` in the account ${account}.` : ". Its members are accounts."),
-    g.state === "disabled" && h("p", { class: "warn" }, "This group is disabled."),
+    g.state === "disabled" && caution("This group is disabled."),
     members(g, users),
     identityPolicy("groups", g, "Members get these permissions in addition to their own.",
       (body) => admin("POST", "groups", { name: full, update: "" }, { body })),

@@ -1,14 +1,14 @@
 // Access keys, with which users and programs sign their requests.
 
 import { admin, adminMaybe, may } from "./api.js";
-import { ask, button, changed, choice, command, empty, field, h, head, hint, pageOf, para, small,
-  sure, table } from "./dom.js";
+import { ask, button, caution, changed, choice, command, empty, field, h, head, hint, pageOf, para,
+  small, sure, table } from "./dom.js";
 import { time } from "./format.js";
 import { filtered } from "./pages.js";
 import { nameOf } from "./users.js";
 
 export const showKey = (made) => ask({ title: `Access key for ${nameOf(made.name).name}`, body: [
-  made.name_warning && h("p", { class: "warn" }, `Note that ${made.name_warning}.`),
+  made.name_warning && caution(`Note that ${made.name_warning}.`),
   para("Copy the secret key now. It is not shown again."),
   h("h3", {}, "Access key"), command(made.access_key),
   h("h3", {}, "Secret key"), command(made.secret_key)] });

@@ -2,7 +2,7 @@
 
 import { admin, adminMaybe, may, saveSetting, unchanged, versioningOf, xml, xmlText } from "./api.js";
 import { bucketField, nameField, namesOf } from "./bucket_fields.js";
-import { ask, changed, check, choice, Declined, div, field, h, say, warn } from "./dom.js";
+import { ask, check, choice, Declined, div, field, h, report, warn } from "./dom.js";
 
 /** @typedef {Record<string, string>} Form @typedef {[string, () => Promise<unknown>]} Step */
 
@@ -105,6 +105,5 @@ export async function addLink(remotes, linked) {
     warn((await admin("GET", "links", { review: form.bucket }).catch(() => null))?.notices, true);
   } });
   if (!done) return;
-  say("Replication has started.");
-  changed();
+  report("Replication has started.");
 }

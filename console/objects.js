@@ -3,8 +3,8 @@
 import { deleteObjects, isReachable, s3 } from "./api.js";
 import { downloadArchive } from "./archive.js";
 import { tabs } from "./buckets.js";
-import { ask, button, changed, choice, crumbs, div, empty, field, h, hint, icon, pageOf, para, say,
-  table, told } from "./dom.js";
+import { ask, button, caution, changed, choice, crumbs, div, empty, field, h, hint, icon, pageOf,
+  para, say, table, told } from "./dom.js";
 import { size, some, time } from "./format.js";
 import { list, newestPage, pages, SEARCHES, sorted } from "./listing.js";
 import { firstNames, undoNote } from "./undo.js";
@@ -93,7 +93,7 @@ async function remove(bucket, folders, keys) {
 
   const done = await ask({ title: `Delete ${what}?`, verb: "Delete", danger: true,
     body: [folders.length > 0 &&
-      h("p", { class: "warn" }, "Everything in a folder is deleted, too."),
+      caution("Everything in a folder is deleted, too."),
     para(undoNote(bucket)), firstNames([...folders, ...keys]), progress],
     act: () => running = deleteAll(bucket, folders, keys, (n) => {
       progress.textContent = `${some(n, "object")} deleted so far.`;

@@ -1,8 +1,8 @@
 // The overview: health, capacity, repair, traffic and jobs.
 
 import { admin } from "./api.js";
-import { aside, badge, card, choice, div, facts, h, hint, live, notice, para, redraw,
-  told } from "./dom.js";
+import { aside, badge, big, card, choice, div, facts, h, hint, live, notice, para, redraw, told
+  } from "./dom.js";
 import { count, size, some, span } from "./format.js";
 import { drivesOf, hasParity, notices, redundancy, sentence } from "./health.js";
 import { traffic } from "./traffic.js";
@@ -26,7 +26,7 @@ function capacity(s) {
   const share = used / (used + free || 1);
 
   return card("Capacity",
-    h("p", { class: "big" }, size(free), aside(" free")),
+    big(size(free), aside(" free")),
     h("progress", { max: 1, value: share, class: share > 0.85 ? "full" : "",
       "aria-label": `${Math.round(share * 100)}% used` }),
     hint(`${size(used)} used on `,
@@ -37,33 +37,35 @@ function capacity(s) {
 
 const contents = (s) =>
   card("Contents",
-    h("p", { class: "big" }, count(s.catalogue.objects),
+    big(count(s.catalogue.objects),
       aside(s.catalogue.objects === 1 ? " object" : " objects")),
     hint("Stored in ",
       h("a", { href: "#/buckets" }, some(s.catalogue.buckets, "bucket")),
       s.catalogue.uploads > 0 &&
         `; ${some(s.catalogue.uploads, "unfinished upload")}`, "."));
 
+export const movesLeft = (/** @type {any} */ l) =>
+  `${some(l.moves_left, "move")} left${l.eta_s > 0 ? `, about ${span(l.eta_s)}` : ""}`;
+
 function repair(s) {
   const l = s.cluster?.layout ?? {};
   const work = [
     l.degraded + l.lost > 0 &&
       `${count(l.degraded + l.lost)} of ${some(l.groups, "placement group")} are missing shards.`,
-    l.moves_left > 0 && `Rebalancing has ${some(l.moves_left, "move")} left${
-      l.eta_s > 0 ? `, about ${span(l.eta_s)}` : ""}.`,
+    l.moves_left > 0 && `Rebalancing has ${movesLeft(l)}.`,
     s.object.repairs_waiting > 0 &&
       `This server has ${some(s.object.repairs_waiting, "shard")} to rebuild.`,
   ].filter(Boolean);
 
   if (work.length > 0) return card("Repair", work.map((words) => para(words)));
   if (!hasParity(s)) {
-    return card("Repair", h("p", { class: "big" }, "No parity"),
+    return card("Repair", big("No parity"),
       hint("Damage is detected, but objects without parity cannot be rebuilt."));
   }
   if (s.redundancy && s.redundancy.state !== "complete") {
     return card("Repair", para(sentence(s.redundancy.says)));
   }
-  return card("Repair", h("p", { class: "big" }, "Nothing", aside(" to do")),
+  return card("Repair", big("Nothing", aside(" to do")),
     hint(s.object.shards_repaired > 0
       ? `${some(s.object.shards_repaired, "shard")} rebuilt since this server started.`
       : "Lost and damaged shards are rebuilt from parity automatically."));

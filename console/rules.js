@@ -1,6 +1,7 @@
 // The lifecycle rules, CORS rules and tags of a bucket. What a form has no field for is kept.
 
 import { all, parseXml, s3, saveSetting, setting, text, xml, xmlText } from "./api.js";
+import { namesIn } from "./bucket_fields.js";
 import { difference, editor, onlyIn } from "./document.js";
 import { badge, check, field, h, hint } from "./dom.js";
 import { count, size, some } from "./format.js";
@@ -213,8 +214,7 @@ const METHODS = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 /** @param {Element | undefined} node @param {string} name */
 const texts = (node, name) => all(node, name).map((n) => n.textContent).join(", ");
 /** @param {string} name @param {string} words */
-const each = (name, words) => words.split(/[\s,]+/).filter(Boolean)
-  .map((word) => xmlText(name, word)).join("");
+const each = (name, words) => namesIn(words).map((word) => xmlText(name, word)).join("");
 /** @param {Element} rule */
 const describeCors = (rule) => `Pages from ${texts(rule, "AllowedOrigin")
   .replace(/^\*$/, "any website")} may send ${texts(rule, "AllowedMethod")} requests${

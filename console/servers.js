@@ -2,11 +2,11 @@
 // each of them.
 
 import { admin, adminMaybe } from "./api.js";
-import { aside, ask, badge, button, changed, check, command, div, facts, h, head, hint, live, para,
-  redraw, say, small, table, told } from "./dom.js";
-import { count, size, some, span, time } from "./format.js";
+import { aside, ask, badge, button, card, changed, check, command, div, facts, h, head, hint, live,
+  para, redraw, report, small, table, told } from "./dom.js";
+import { count, size, some, time } from "./format.js";
 import { drivesOf, redundancy, silent } from "./health.js";
-import { condition } from "./overview.js";
+import { condition, movesLeft } from "./overview.js";
 
 const LEVELS = { up: "good", draining: "warn", full: "warn", awaited: "warn", removed: "off" };
 const STATES = { silent: "down", awaited: "starting" };
@@ -55,13 +55,6 @@ async function forecast(part, isDown) {
 async function act(part, action, done, more) {
   await post(part, action, more);
   return done;
-}
-
-/** @param {string | null} done */
-function report(done) {
-  if (!done) return;
-  say(done);
-  changed();
 }
 
 /** @param {Part} part */
@@ -171,8 +164,7 @@ function drives(s) {
 }
 
 const moving = ({ layout: l }) => l.moves_left > 0 && div("card",
-  para(`Data is moving to other drives: ${some(l.moves_left, "move")} left${
-    l.eta_s > 0 ? `, about ${span(l.eta_s)}` : ""}.`),
+  para(`Data is moving to other drives: ${movesLeft(l)}.`),
   h("progress", { max: l.moves_left + l.moves_made, value: l.moves_made, "aria-label": "Moved" }));
 
 // ---- tokens ----
@@ -191,7 +183,7 @@ async function tokens(signal) {
 
 // ---- the page ----
 
-const alone = () => div("card", h("h2", {}, "Single server"),
+const alone = () => card("Single server",
   para("To let other servers join, restart this one with a cluster address:"),
   command("godwit server … --cluster HOST:9100"));
 

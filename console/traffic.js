@@ -1,7 +1,7 @@
 // The charts of the cluster's traffic, from the history in /-/status.
 
 import { chart } from "./chart.js";
-import { div, h, hint } from "./dom.js";
+import { caution, div, h, hint } from "./dom.js";
 import { count, size, span } from "./format.js";
 
 /**
@@ -47,7 +47,7 @@ export const traffic = (history) => [
   hint(h("span", { class: "key none" }, "No record"),
     h("span", { class: "key part" }, "A server's share is missing")),
   ...history.silent.map(({ name, why }) =>
-    h("p", { class: "warn" }, `The charts lack server ${name}: ${why}.`)),
+    caution(`The charts lack server ${name}: ${why}.`)),
   hint(`S3 requests to all servers, in steps of ${span(history.step_ms / 1000)}; the figures are `,
     "for the whole period. 4xx are requests that were refused or wrong, and 5xx are the store's ",
     "own failures. Each server keeps its history in memory, so a restart loses its share."),
