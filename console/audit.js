@@ -2,14 +2,17 @@
 
 import { admin, send, unchanged } from "./api.js";
 import { action, actor, details } from "./audit_words.js";
-import { aside, ask, badge, button, changed, choice, div, empty, field, h, head, hint, table,
-  told } from "./dom.js";
-import { count, some, time } from "./format.js";
+import { aside, ask, badge, button, changed, choice, div, empty, field, h, head, hint, para,
+  table, told } from "./dom.js";
+import { count, some, span, time } from "./format.js";
 
 const PAGE = 200;
 const DAY_MS = 86400000;
 const LEVELS = [["none", "Only permission changes"], ["denied", "Denied requests"],
   ["writes", "Writes and denied requests"], ["all", "All requests"]];
+
+/** @param {number} ms */
+const duration = (ms) => ms % DAY_MS ? span(ms / 1000) : some(ms / DAY_MS, "day");
 
 async function lines(query, signal) {
   const answer = await (await send("GET", "/-/audit", { query, signal })).text();
@@ -72,10 +75,9 @@ export async function show(_, signal) {
   let entries = [];
 
   function draw() {
-    const words = find.value.toLowerCase();
-    const shown = entries.filter((e) => words === "" || [e.user, e.access_key, e.address,
-      e.bucket, e.key, e.operation, e.detail, action(e), actor(e, s.root)[0],
-      e.denied ? "denied" : "allowed"]
+    const words = find.value.trim().toLowerCase();
+    const shown = entries.filter((e) => words === "" || [e.user, e.access_key, e.operation, e.detail,
+      ...row(e, s.root).map((cell) => para(cell).textContent)]
       .some((t) => t.toLowerCase().includes(words)));
     body.replaceChildren(shown.length > 0 ? table("Entries", [["Time", "when"], ["Who"],
       ["Action"], ["Details", "long"], ["Result"]], shown.map((e) => row(e, s.root)))
@@ -115,7 +117,7 @@ export async function show(_, signal) {
       button("Settings", () => settings(s)), button("Verify", check, "primary")),
     hint(`The newest entry has the number ${count(s.number)}. The log records ${
       LEVELS.find(([l]) => l === s.level)[1].toLowerCase()}, and keeps entries ${
-      s.keep_ms ? `for ${some(Math.ceil(s.keep_ms / DAY_MS), "day")}` : "forever"}.`),
+      s.keep_ms ? `for ${duration(s.keep_ms)}` : "forever"}.`),
     verdict, body, div("more", older),
   ] };
 }

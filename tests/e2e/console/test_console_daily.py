@@ -224,6 +224,27 @@ def test_the_audit_log_says_who_did_what(page, store):
     assert people == ["ada through corp", "bob user of shop", "ci role of root", "cam device"]
 
 
+def test_the_audit_log_is_searched_as_it_is_shown(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="sought", ObjectLockEnabledForBucket=True)
+    s3.put_object(Bucket="sought", Key="a/b", Body=b"")
+    s3.put_object_legal_hold(Bucket="sought", Key="a/b", LegalHold={"Status": "ON"})
+    page.go("#/audit")
+    search = page.find("input[type=search]")
+    search.send_keys("sought/a/b ")
+    assert "Set a legal hold" in page.text("tbody")
+    search.clear()
+    search.send_keys("allowed")
+    assert "Set a legal hold" not in page.text("tbody")
+
+
+def test_the_audit_log_does_not_overstate_how_long_it_keeps_entries(page, store):
+    for hours, words in (36, "for 1 d 12 h."), (365 * 24, "for 365 days."):
+        store.raw().request("POST", path="/-/audit", query={"keep_ms": str(hours * 3_600_000)})
+        page.go("#/audit")
+        assert page.text("main > .hint").endswith(words)
+
+
 def test_buckets_are_chosen_or_else_typed(page, store, axe):
     store.client().create_bucket(Bucket="chosen")
     page.go("#/users")
