@@ -261,6 +261,20 @@ static bool begins_line(const struct tail *t, const char *bytes, size_t at)
                 TAIL_HOLE_MIN);
 }
 
+/* Returns true if @piece, which begins at t->at, ends in room that the writer
+ * has reserved. A place within that room would skip the lines that fill it. */
+static bool ends_in_room(const struct tail *t, const struct line *piece)
+{
+    struct tail_place end = {.offset = t->at.offset + piece->len};
+    char bytes[4096];
+    bool is_room =
+        piece->split && !t->leaving && piece->text[piece->len - 1] == '\0' &&
+        tail_pass_hole(&end, &t->file, bytes, sizeof bytes) == READ_ALL;
+
+    mem_wipe(bytes, piece->split ? sizeof bytes : 0);
+    return is_room;
+}
+
 /* Takes the lines in @bytes, from @at on. What precedes @at is the check. */
 static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
                                 size_t len, bool at_end)
@@ -274,7 +288,7 @@ static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
             tail_count_nuls(bytes + at, len - at) >= TAIL_HOLE_MIN) {
             return READ_HOLE;
         }
-        if (used == 0) {
+        if (used == 0 || ends_in_room(t, &line)) {
             return at > first ? READ_MORE : READ_ALL;
         }
         if (!lines_room(t->lines, line.len)) {

@@ -260,6 +260,17 @@ def test_holes_are_not_sent(make_device, tmp_path):
         assert wait_for(d, "app", 13) == wanted + [{"line": "three"}]
 
 
+def test_reserved_room_does_not_end_an_unfinished_line(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    with open(log, "wb", buffering=0) as writer:
+        writer.write(b"one\ntw")
+        writer.truncate(1 << 20)
+        d = make_device("--tail", f"app={log}")
+        assert stored(d, "app") == [{"line": "one"}]
+        writer.write(b"o\nthree\n")
+        assert [line["line"] for line in stored(d, "app")] == ["one", "two", "three"]
+
+
 def test_a_copy_that_is_older_than_the_last_line_is_found(make_device, tmp_path):
     """The log grew between logrotate's copying and its truncating."""
     log = tmp_path / "app.log"
