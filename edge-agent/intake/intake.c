@@ -418,7 +418,13 @@ void intake_flush(struct intake *in)
     (void)gather_close(in->gather, true);
 }
 
-bool intake_names_redacted(const struct intake *in, const char *text)
+bool intake_redacts_json(const struct intake *in)
+{
+    return in->rules.drop_json != NULL && in->rules.drop_json->count > 0;
+}
+
+bool intake_names_redacted(const struct intake *in, const void *text,
+                           size_t len)
 {
     const struct config_list *names = in->rules.drop_json;
     bool found = false;
@@ -428,7 +434,7 @@ bool intake_names_redacted(const struct intake *in, const char *text)
         char *quoted =
             mem_printf("\"%s\"", dot != NULL ? dot + 1 : names->items[i]);
 
-        found = strstr(text, quoted) != NULL;
+        found = memmem(text, len, quoted, strlen(quoted)) != NULL;
         free(quoted);
     }
     return found;

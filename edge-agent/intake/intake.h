@@ -188,7 +188,9 @@ int intake_redact_text(struct intake *in, const char *name, const char *text,
                        size_t len, bool as_json, struct buf *out);
 /* Returns true if @text has, in quotes, a member's name that the rules remove
  * at some depth. */
-bool intake_names_redacted(const struct intake *in, const char *text);
+bool intake_names_redacted(const struct intake *in, const void *text,
+                           size_t len);
+bool intake_redacts_json(const struct intake *in);
 
 /* The key is to go, here and where it was delivered. */
 int intake_delete(struct intake *in, const char *key, size_t key_len,

@@ -780,7 +780,7 @@ int intake_redact_text(struct intake *in, const char *name, const char *text,
     struct redact_stream *r;
     int code;
 
-    if (in->rules.drop_json == NULL || in->rules.drop_json->count == 0) {
+    if (!intake_redacts_json(in)) {
         buf_append(out, text, len);
         return 0;
     }

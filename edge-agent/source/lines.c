@@ -270,72 +270,82 @@ static bool begins_object(const char *p)
     return *p == '{' && p[1 + strspn(p + 1, BLANKS)] == '"';
 }
 
-/* Returns where the object begins that ends at @end, or 0. It reads backwards,
- * because the text before the object may have any quotes and braces. */
-static size_t find_last_object(const char *p, size_t end)
+/* Returns the size of the valid JSON object at @p, or 0. */
+static size_t measure_object(char *p, size_t len)
 {
     bool in_string = false;
-    size_t depth = 0, at = end;
+    size_t depth = 0, at = 0;
 
     do {
-        size_t run = --at;
+        char c = p[at++];
 
-        while (p[at] == '"' && run > 0 && p[run - 1] == '\\') {
-            run--;
-        }
-        in_string ^= p[at] == '"' && (at - run) % 2 == 0;
-        depth += !in_string && p[at] == '}';
-        depth -= !in_string && p[at] == '{';
-    } while (at > 0 && depth > 0);
-    return at;
+        at += in_string && c == '\\';
+        in_string ^= c == '"';
+        depth += !in_string && c == '{';
+        depth -= !in_string && c == '}';
+    } while (at < len && depth > 0);
+    return depth == 0 && redact_can_read(
+                             &(struct buf){.data = (uint8_t *)p, .len = at})
+               ? at
+               : 0;
 }
 
-/* The line as a whole has passed as unreadable, so it stays as it is if this
- * fails. Returns false if that leaves the name of a redacted member. */
-static bool redact_from(struct lines *l, struct buf *text, size_t start)
+static bool redact_object(struct lines *l, const char *p, size_t len,
+                          struct buf *out)
 {
-    const char *json = (const char *)text->data + start;
+    return intake_redact_text(l->o.intake, l->folder, p, len, true, out) == 0;
+}
+
+/* Redacts each object in a line such as `12:00 app[7]: {"gps":5} []`. Returns
+ * false if one is broken, and may have a member that must not leave. */
+static bool redact_objects(struct lines *l, struct buf *text)
+{
+    char *p = (char *)text->data;
     struct buf kept = {0};
+    size_t broken = SIZE_MAX; /* where the first such object is in @kept */
+    bool allowed;
 
-    if (start == 0 || !begins_object(json)) {
+    if (!intake_redacts_json(l->o.intake)) {
         return true;
     }
-    buf_append(&kept, text->data, start);
-    if (intake_redact_text(l->o.intake, l->folder, json, text->len - start,
-                           true, &kept) == 0) {
-        buf_wipe(text);
-        *text = kept;
-        return true;
+    for (size_t at = 0, len; at < text->len; at += len) {
+        bool begins = begins_object(p + at);
+
+        len = begins ? measure_object(p + at, text->len - at) : 0;
+        if (len == text->len) { /* The caller has redacted it as a whole. */
+            return true;
+        }
+        if (len == 0 || !redact_object(l, p + at, len, &kept)) {
+            broken = begins && broken == SIZE_MAX ? kept.len : broken;
+            buf_char(&kept, p[at]);
+            len = 1;
+        }
     }
+    buf_wipe(text);
+    *text = kept;
+    kept = (struct buf){0};
+    /* The policy decides about it as about any other broken JSON. */
+    allowed = broken == SIZE_MAX ||
+              !intake_names_redacted(l->o.intake, text->data + broken,
+                                     text->len - broken) ||
+              redact_object(l, "{", 1, &kept);
     buf_wipe(&kept);
-    return !intake_names_redacted(l->o.intake, json);
+    return allowed;
 }
 
-/* Redacts the JSON that ends a line such as `12:00 app[7]: {"gps":5}`: the last
- * object, and those before it if no text stands between them. Returns false if
- * the last is broken, and may have a member that must not leave. */
-static bool redact_ending(struct lines *l, struct buf *text)
+/* A time or a word may pass for a bare value, which makes the text after an
+ * object look like broken JSON. Returns true if the line @p does not begin with
+ * an object, and the policy lets text pass. */
+static bool passes_as_text(struct lines *l, const char *p)
 {
-    const char *p = (const char *)text->data;
-    size_t end = text->len, first = 0, last;
+    char first = p[strspn(p, BLANKS "[\x1e\xfe\xff" BYTE_ORDER_MARK)];
+    struct buf copy = {0};
+    bool passes =
+        first != '{' && first != '\0' &&
+        intake_redact_text(l->o.intake, l->folder, "?", 1, false, &copy) == 0;
 
-    while (end > 0 && strchr(BLANKS, p[end - 1]) != NULL) {
-        end--;
-    }
-    if (end == 0 || p[end - 1] != '}') {
-        return true;
-    }
-    last = find_last_object(p, end);
-    while (first < end && !begins_object(p + first)) {
-        first++;
-    }
-    if (!redact_from(l, text, last)) {
-        return false;
-    }
-    if (last != first) {
-        (void)redact_from(l, text, first);
-    }
-    return true;
+    buf_free(&copy);
+    return passes;
 }
 
 /* Nobody can tell what the piece of a split line or of an indented value
@@ -347,20 +357,26 @@ static bool redact(struct lines *l, const struct line *line, struct buf *out)
     enum line_part part = line_nesting_step(
         line->is_aside ? &no_nesting : &l->nesting, line->text, line->len);
     size_t ending = part == LINE_ITEM ? 2 : 0;
+    bool is_piece = line->split || part != LINE_WHOLE;
     struct buf text = {0};
     int code;
 
     buf_append(&text, line->text, line->len);
     buf_append(&text, " :", ending);
     code = intake_redact_text(l->o.intake, l->folder, (const char *)text.data,
-                              text.len, line->split || part != LINE_WHOLE, out);
+                              text.len, is_piece, out);
+    if (code != 0 && !is_piece && passes_as_text(l, (const char *)text.data)) {
+        buf_wipe(out);
+        buf_append(out, text.data, text.len);
+        code = 0;
+    }
     buf_wipe(&text);
     if (code == 0 && ending > 0) {
         CHECK(out->len >= ending);
         out->len -= ending;
         out->data[out->len] = '\0';
     }
-    if (code != 0 || !redact_ending(l, out)) {
+    if (code != 0 || !redact_objects(l, out)) {
         lines_reject(l, "a line cannot be redacted: it is not valid JSON");
         return false;
     }

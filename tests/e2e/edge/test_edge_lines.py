@@ -516,6 +516,18 @@ def test_a_broken_object_after_text_is_refused_if_it_names_a_redacted_member(mak
     assert d.status()["lost_messages"] == 3
 
 
+def test_an_object_is_redacted_wherever_it_stands_in_a_line(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    d = make_device("--tail", f"f={log}")
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})
+    lines = ['app.INFO: hello {@"n":1} []', 'app: [{@"n":1},{@"n":{"gps":1}}]', 'app: {"n":"cut',
+             '2026-12-25 09:00:00 {@"n":1} took 3 ms', '[09:00:00] {@"n":1} and {@"n":2} done', 'temp {@"n":1} ok']
+    torn = ['app: {@"n":"cut', 'app: {@"n":{"a":1}', '09:00 {@"n":NaN} ok']
+    append(log, "".join(line.replace("@", '"gps":5,') + "\n" for line in lines + torn))
+    assert stored(d, "f") == [{"line": line.replace("@", "")} for line in lines]
+    assert d.status()["lost_messages"] == len(torn)
+
+
 def test_indented_json_carries_no_value_past_redaction(make_device, tmp_path):
     log, report = tmp_path / "app.log", tmp_path / "report"
     document = json.dumps({"gps": [52.52, "north", {"lat": 13.41}, 13.42]}, indent=2) + "\n"
