@@ -45,11 +45,6 @@ ssize_t pwrite64(int fd, const void *bytes, size_t len, off64_t at)
     return syscall(SYS_pwrite64, fd, bytes, len, at);
 }
 
-ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at)
-{
-    return pwrite64(fd, bytes, len, at);
-}
-
 int close(int fd)
 {
     if (fd == in_use) {
