@@ -15,7 +15,7 @@ READING = {
 EXCUSED = {
     "Every history runs it.": {"server"},
     "It sends only the requests that steps send, into a bucket of its own.": {
-        "bench put", "bench get", "bench list", "bench delete", "bench mixed"},
+        "bench put", "bench get", "bench list", "bench delete", "bench mixed", "bench warp"},
     "It may lose acknowledged writes by design. tests/cluster/test_recovery.py has it.": {"catalogue recover"},
     "It needs all clocks to have been ahead. tests/e2e/server/test_clock.py has it.": {"clock set-back"},
     "It only takes the steps of a move, which are drawn. tests/e2e/remotes/test_move_all.py has it.": {"move all"},
