@@ -198,6 +198,8 @@ def test_rm_takes_a_name_for_a_folder_and_no_prefix(server, raw):
 
 def test_errors_say_what_and_why(server, tmp):
     server.cli("mb", "s3://cli-errors")
+    with open(tmp + "/policy.json", "w") as policy:
+        policy.write("{}")
     cases = [
         (["cat", "s3://cli-none-such/k"], b"bucket"),
         (["cp", tmp + "/none", "s3://cli-none-such/k"], b"none"),
@@ -205,7 +207,8 @@ def test_errors_say_what_and_why(server, tmp):
         (["ls", "nonsense"], b"nonsense"),
         (["stat"], b"stat"),
         (["frobnicate"], b"frobnicate"),
-        (["edge", "policy", "--all", "--set", "/etc/passwd"], b"no devices"),
+        (["edge", "policy", "--all", "--set", "/etc/passwd"], b"--set: JSON"),
+        (["edge", "policy", "--all", "--set", tmp + "/policy.json"], b"no devices"),
         (["receipt", "verify", "/etc/passwd"], b"/etc/passwd"),
         (["bucket", "set", "cli-errors", "--ec", "9"], b"ec: 9 is not"),
         (["simulate", "--ec", "9"], b"ec: 9 is not"),
