@@ -18,7 +18,7 @@
 #include "meta/restore/provider_rows.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/survivor.h"
-#include "meta/restore/version_acl.h"
+#include "meta/tables/objects/version_acl.h"
 #include "meta/tables/users/command_user.h"
 #include "policy/iam_record.h"
 #include "policy/provider_narrow.h"

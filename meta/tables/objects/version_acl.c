@@ -1,4 +1,4 @@
-#include "meta/restore/version_acl.h"
+#include "meta/tables/objects/version_acl.h"
 
 #include <stdlib.h>
 #include <string.h>
