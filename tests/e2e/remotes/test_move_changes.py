@@ -193,6 +193,7 @@ def test_what_clients_change_before_it_is_fetched_is_no_failure(stores, versione
 def test_a_deletion_that_is_not_copied_loses_unfetched_data(stores):
     old, move = stores
     gone = old.put("gone", b"never fetched")
+    del old.documents["policy"]
     move.s3.create_bucket(Bucket="photos")
     move.s3.put_object(Bucket="photos", Key="from before", Body=b"")
     move.hold_bytes()
