@@ -144,6 +144,9 @@ bool object_drive_is_well(struct object_store *s, uint16_t drive);
 /* The same, but it may be full. */
 bool object_drive_answers(struct object_store *s, uint16_t drive,
                           enum pulse_verb verb);
+/* Returns true if @drive answers that its index has the shard, undamaged. */
+bool object_has_good_shard(struct object_store *s, uint16_t drive,
+                           const struct shard_key *key);
 /* Every drive that is known, of this server and others; free(). */
 struct peer_info *object_all_drives(struct object_store *s, size_t *count);
 static inline struct shard_key chunk_key(const struct chunk_ref *c,

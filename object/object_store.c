@@ -378,6 +378,17 @@ bool object_drive_answers(struct object_store *s, uint16_t drive,
     return is_there(s, drive) && !drive_is_hung(s->pulse, drive, verb);
 }
 
+bool object_has_good_shard(struct object_store *s, uint16_t drive,
+                           const struct shard_key *key)
+{
+    struct shard_info info;
+
+    return drive != PLACEMENT_NO_DRIVE &&
+           object_drive_answers(s, drive, PULSE_READ) &&
+           peers_stat(s->options.peers, drive, key, &info, NULL) == 0 &&
+           !info.damaged;
+}
+
 struct peer_info *object_all_drives(struct object_store *s, size_t *count)
 {
     size_t room = peers_all(s->options.peers, NULL, 0);

@@ -36,17 +36,6 @@ static uint32_t lacking_slots(struct object_store *s,
     return slots;
 }
 
-static bool has_shard(struct object_store *s, uint16_t drive,
-                      const struct shard_key *key)
-{
-    struct shard_info info;
-
-    return drive != PLACEMENT_NO_DRIVE &&
-           object_drive_answers(s, drive, PULSE_READ) &&
-           peers_stat(s->options.peers, drive, key, &info, NULL) == 0 &&
-           !info.damaged;
-}
-
 /* A read that misses a shard queues its repair, as for live data. So the
  * drives' indexes are asked first, and a hopeless chunk is never read. */
 static struct census take_census(struct object_store *s,
@@ -58,7 +47,7 @@ static struct census take_census(struct object_store *s,
     EACH_BIT (slot, shape_slots(shape)) {
         uint16_t drive = object_drive(s, chunk, slot);
         struct shard_key key = chunk_key(chunk, slot);
-        if (has_shard(s, drive, &key)) {
+        if (object_has_good_shard(s, drive, &key)) {
             c.found |= 1u << slot;
         } else if (object_drive_is_well(s, drive)) {
             c.missing |= 1u << slot;
@@ -68,7 +57,7 @@ static struct census take_census(struct object_store *s,
         struct shard_key key = chunk_key(chunk, slot);
         uint16_t own = object_drive(s, chunk, slot);
         if (!spread_decodes(shape, c.found) &&
-            has_shard(s, object_find_stray(s, &key, own), &key)) {
+            object_has_good_shard(s, object_find_stray(s, &key, own), &key)) {
             c.found |= 1u << slot;
         }
     }

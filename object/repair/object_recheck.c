@@ -88,17 +88,6 @@ static struct inventory take_inventory(struct object_store *s,
     return all;
 }
 
-static bool has_good_shard(struct object_store *s, uint16_t drive,
-                           const struct shard_key *key)
-{
-    struct shard_info info;
-
-    return drive != PLACEMENT_NO_DRIVE &&
-           object_drive_answers(s, drive, PULSE_READ) &&
-           peers_stat(s->options.peers, drive, key, &info, NULL) == 0 &&
-           !info.damaged;
-}
-
 /* Returns true if the shards in @present, with any strays, yield the chunk. */
 static bool can_rebuild(struct object_store *s, const struct chunk_ref *chunk,
                         uint32_t present)
@@ -111,8 +100,8 @@ static bool can_rebuild(struct object_store *s, const struct chunk_ref *chunk,
         struct shard_key key = chunk_key(chunk, slot);
         uint16_t home = object_drive(s, chunk, slot);
         /* A stray may have gone home since the listing. */
-        if (has_good_shard(s, object_find_stray(s, &key, home), &key) ||
-            has_good_shard(s, home, &key)) {
+        if (object_has_good_shard(s, object_find_stray(s, &key, home), &key) ||
+            object_has_good_shard(s, home, &key)) {
             present |= 1u << slot;
         }
     }
