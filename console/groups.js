@@ -52,7 +52,7 @@ export async function show([full], signal) {
     head(name, button("Delete group", () => remove(full).catch(told))),
     hint(`Created ${time(g.created_ms)}`,
       account ? ` in the account ${account}.` : ". Its members are accounts."),
-    g.state === "disabled" && caution("This group is disabled."),
+    g.state === "disabled" && caution("This group is disabled. Unless an import did that, its members may do nothing."),
     members(g, users),
     identityPolicy("groups", g, "Members get these permissions in addition to their own.",
       (body) => admin("POST", "groups", { name: full, update: "" }, { body })),

@@ -85,6 +85,13 @@ static bool add_attachments(struct side *s, const struct iam_list *others)
     return true;
 }
 
+bool holder_shuts_out(const struct iam_record *group)
+{
+    const char *mark = iam_list_find(&group->about, IAM_DISABLED);
+
+    return mark != NULL && strcmp(mark, HOLDER_BY_IMPORT) != 0;
+}
+
 bool holder_may_deny(struct holder h, const struct holder_state *state)
 {
     static const struct iam_list none;

@@ -13,6 +13,11 @@
 
 #include <stdbool.h>
 
+struct iam_record;
+
+/* The text of IAM_DISABLED if an import has disabled the user or group. */
+#define HOLDER_BY_IMPORT "import"
+
 /* Both texts belong to the state that has the row. @name is NULL if there is no
  * such row. */
 struct holder {
@@ -26,6 +31,12 @@ struct holder_state {
     struct holder (*find)(const void *arg, const char *name, bool any_case);
     const void *arg;
 };
+
+/* Returns true if the members of @group may do nothing, as those of a disabled
+ * group in MinIO. That does not hold if an import has disabled the group,
+ * because MinIO may merely have removed it. An import itself disables the users
+ * that MinIO shuts out. */
+bool holder_shuts_out(const struct iam_record *group);
 
 /* Returns true if the policies of @h may deny a request that another holder's
  * policies allow. */

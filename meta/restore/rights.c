@@ -64,12 +64,24 @@ void rights_attached(const struct site_item *holder,
     iam_record_free(&record);
 }
 
+static bool shuts_out(const struct site_item *holder)
+{
+    const char *text = site_text(holder);
+    struct iam_record record;
+    bool does;
+
+    iam_record_try(text, strlen(text), &record);
+    does = text_starts(holder->name, "group\n") && holder_shuts_out(&record);
+    iam_record_free(&record);
+    return does;
+}
+
 bool rights_may_deny(const struct site_item *holder,
                      const struct site_items *all)
 {
     const struct holder_state state = rights_state(all);
 
-    return holder_may_deny(holder_of(holder), &state);
+    return shuts_out(holder) || holder_may_deny(holder_of(holder), &state);
 }
 
 bool rights_is_tenant(const struct site_item *account)

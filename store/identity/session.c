@@ -18,6 +18,7 @@
 #include "store/identity/minio_policy.h"
 #include "store/identity/person.h"
 #include "store/identity/sign_out.h"
+#include "store/identity/user_policy.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"
 
@@ -253,6 +254,10 @@ static int check_valid(struct store *store, struct session *s,
     pthread_mutex_unlock(&store->sessions->mutex);
     if (!known) {
         rc = sign_out_check(store, s, err);
+    }
+    /* In a role, the policies of the user that has assumed it do not apply. */
+    if (!known && rc == 0 && s->claims.role[0] != '\0') {
+        rc = user_policy_check_groups(store, s->claims.user, err);
     }
     if (!known && rc == 0 && s->claims.kind == SESSION_PERSON) {
         rc = person_of_session(store, &s->claims, clock_real_ms(), &u, &lasting,

@@ -10,6 +10,7 @@
 #include "meta/tables/users/meta_group.h"
 #include "meta/tables/users/meta_user.h"
 #include "meta/tables/users/user_row.h"
+#include "policy/holder.h"
 #include "policy/iam.h"
 #include "policy/iam_record.h"
 #include "policy/iam_statement.h"
@@ -27,6 +28,7 @@ struct texts {
     size_t copy_count;
     struct meta_user *groups;
     size_t group_count;
+    const char *shut_out_by; /* the name of one of @groups, or NULL */
 };
 
 /* What the policy says. One that is gone is an error, and not as if it had
@@ -145,6 +147,9 @@ static int add(struct texts *t, const struct meta_user *row, struct err *err)
         if (rc == 0 && iam_record_is_disabled(record)) {
             rc = keep_denies(t, first, err);
         }
+        if (rc == 0 && holder_shuts_out(record)) {
+            t->shut_out_by = row->name;
+        }
     } else if (row->policy != NULL) {
         t->items[t->count++] =
             (struct iam_text){row->policy, row->policy_len, row->name};
@@ -203,9 +208,18 @@ int user_policy_read(const struct store *store, const struct meta_user *user,
                      const struct iam_record *record, struct iam_policy **out,
                      struct err *err)
 {
+    static const char nothing[] =
+        "{\"Version\":\"2012-10-17\",\"Statement\":[{"
+        "\"Sid\":\"TheGroupIsDisabled\",\"Effect\":\"Deny\","
+        "\"Action\":\"*\",\"Resource\":\"*\"}]}";
     struct texts t = {.store = store};
     int rc = gather_of_user(&t, user, record, err);
 
+    if (rc == 0 && t.shut_out_by != NULL) {
+        t.items[0] =
+            (struct iam_text){nothing, sizeof nothing - 1, t.shut_out_by};
+        t.count = 1;
+    }
     if (rc == 0 && (t.count > 0 || record != NULL)) {
         rc = iam_read_all(IAM_IDENTITY, NULL, t.items, t.count, out, err);
     }
@@ -227,5 +241,26 @@ int user_policy_list(const struct store *store, const struct meta_user *holder,
         free(text);
     }
     texts_free(&t);
+    return rc;
+}
+
+int user_policy_check_groups(const struct store *store, const char *user,
+                             struct err *err)
+{
+    struct meta_user *groups = NULL;
+    size_t count = 0;
+    int rc = meta_groups_of(store->meta, user, true, &groups, &count, err);
+
+    for (size_t i = 0; i < count; i++) {
+        struct iam_record record = {.path = ""};
+        if (groups[i].policy != NULL &&
+            iam_record_try(groups[i].policy, groups[i].policy_len, &record) &&
+            holder_shuts_out(&record)) {
+            rc = err_set(err, ERR_NOT_FOUND, "the user is in a disabled group");
+        }
+        iam_record_free(&record);
+        meta_user_free(&groups[i]);
+    }
+    free(groups);
     return rc;
 }

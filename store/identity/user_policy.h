@@ -2,7 +2,8 @@
  *
  * All of them are judged as one: what any denies is denied, what any allows is
  * allowed. A user that has none, nor a group that has one, is none of this.
- * A disabled group allows nothing, and still denies.
+ * A disabled group denies its members everything. If an import has disabled it,
+ * it only allows nothing, and still denies what it did.
  *
  * Threads: any; reads this server's copy of the catalogue.
  */
@@ -23,9 +24,14 @@ int user_policy_read(const struct store *store, const struct meta_user *user,
                      struct err *err);
 
 /* Adds the documents themselves to @set (policy/narrow.h). @of_user is the
- * record of @holder if that is a user, and NULL if it is a group. */
+ * record of @holder if that is a user, and NULL if it is a group. They say
+ * what it may do once no group shuts it out. */
 int user_policy_list(const struct store *store, const struct meta_user *holder,
                      const struct iam_record *of_user, struct buf *set,
                      struct err *err);
+
+/* Returns ERR_NOT_FOUND if a disabled group shuts out the row @user. */
+int user_policy_check_groups(const struct store *store, const char *user,
+                             struct err *err);
 
 #endif

@@ -141,19 +141,40 @@ def test_a_group(store, root):
     assert root.refusal("GET", "group", group="team") == (404, "XMinioAdminNoSuchGroup")
 
 
-def test_a_disabled_group_allows_nothing_and_still_denies(store, root):
-    lea = add_user(store, root, "lea", "readwrite")
-    root("PUT", "add-canned-policy", policy(*READ["Statement"], {
-        "Effect": "Deny", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::*"}), name="frozen")
+def test_the_members_of_a_disabled_group_may_do_nothing(store, root):
+    def client(service, key, secret, token=None):
+        return boto3.client(service, "eu-1", endpoint_url=store.endpoint, aws_access_key_id=key,
+                            aws_secret_access_key=secret, aws_session_token=token)
+
+    def sessions_get():
+        return [code(one.get_object, Bucket="photos", Key="a") for one in sessions]
+
+    lea = add_user(store, root, "lea", "readwrite,consoleAdmin")
+    lea("PUT", "add-service-account", {"accessKey": "lea-key", "secretKey": "lea-secret"})
+    key = Admin(store, "lea-key", "lea-secret")
+    iam, sts = client("iam", *store.credentials), client("sts", "lea", "one-secret")
+    role = iam.create_role(RoleName="guest", AssumeRolePolicyDocument=json.dumps(policy({
+        "Effect": "Allow", "Action": "sts:AssumeRole",
+        "Principal": {"AWS": sts.get_caller_identity()["Arn"]}})))["Role"]["Arn"]
+    sessions = [client("s3", *(lent["Credentials"][k] for k in ("AccessKeyId", "SecretAccessKey", "SessionToken")))
+                for lent in (sts.get_session_token(), sts.assume_role(RoleArn=role, RoleSessionName="visit"))]
+    root.s3.request("PUT", "photos", query={"policy": ""}, body=json.dumps(policy(
+        {**READ["Statement"][0], "Principal": "*"})).encode())
     root("PUT", "update-group-members", {"group": "guests", "members": ["lea"]})
-    root("PUT", "set-user-or-group-policy", userOrGroup="guests", isGroup="true", policyName="frozen")
+
     root("PUT", "set-group-status", group="guests", status="disabled")
-    assert lea.can() == READS
-    root("PUT", "set-user-or-group-policy", userOrGroup="lea", isGroup="false", policyName="")
-    assert lea.can() == NOTHING
+    assert lea.can() == key.can() == NOTHING
+    assert sessions_get() == ["AccessDenied", "InvalidAccessKeyId"]
+    assert lea.refusal("PUT", "set-group-status", group="guests", status="enabled") == DENIED
+    assert lea.refusal("PUT", "add-service-account", {}) == DENIED
+
+    root("PUT", "set-group-status", group="guests", status="enabled")
+    assert lea.can() == key.can() == ALL
+    assert sessions_get() == ["OK", "OK"]
+    iam.delete_role(RoleName="guest")
+    root.s3.request("DELETE", "photos", query={"policy": ""})
     root("DELETE", "remove-user", accessKey="lea")
     root("PUT", "update-group-members", {"group": "guests", "isRemove": True})
-    root("DELETE", "remove-canned-policy", name="frozen")
 
 
 def test_a_policy_of_aws_is_listed_and_gives_way_to_its_namesake(store, root):

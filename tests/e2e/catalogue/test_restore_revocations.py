@@ -9,6 +9,7 @@ import shutil
 import pytest
 
 from rig.access.issuer import Issuer
+from rig.access.minio_admin import Admin
 from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
 from rig.access.signin import PATIENT, Session, by_token, signed_sts, with_photos
 from rig.edge.edge_device import Device, edge, enrolment_code, tls_server
@@ -478,6 +479,20 @@ def test_an_account_that_a_restricted_public_policy_shuts_out_stays_out(make_ser
     assert answers() == [403, 200, 200]
     restore(s, tmp_path / "backup")
     assert answers() == [403, 403, 200]
+
+
+def test_a_user_who_was_put_into_a_disabled_group_stays_shut_out(make_server, tmp_path):
+    s = make_server("--minio-admin")
+    s.client().create_bucket(Bucket="bkt")
+    add_user(s, "/ann")
+    root = Admin(s, *s.credentials)
+    root("PUT", "update-group-members", {"group": "suspended", "members": []})
+    root("PUT", "set-group-status", group="suspended", status="disabled")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    assert answer(s, keys_of("/ann")) == "OK"
+    root("PUT", "update-group-members", {"group": "suspended", "members": ["ann"]})
+    restore(s, tmp_path / "backup")
+    assert answer(s, keys_of("/ann")) == DENIED
 
 
 def test_sessions_that_were_ended_stay_ended(make_server, tmp_path, request):

@@ -218,6 +218,28 @@ def write_export(folder, users, policies=(), members=(), keys=()):
         Path(folder, f"{name}.json").write_text(json.dumps(content))
 
 
+def test_a_group_that_an_import_disables_still_denies_and_shuts_nobody_out(make_server, tmp):
+    server = make_server("--minio-admin")
+    server.client().create_bucket(Bucket="logs")
+    write_export(tmp, {"ann": {}}, {"ann": "all"}, members=["ann"])
+    Path(tmp, "policies.json").write_text(json.dumps({
+        "all": statement(Effect="Allow", Action="s3:*"), "frozen": statement(Effect="Deny", Action="s3:PutObject")}))
+    Path(tmp, "group_mappings.json").write_text(json.dumps({"staff": {"policy": "frozen"}}))
+    move(server, tmp, status=0)
+    root = Admin(server, *server.credentials)
+    root("PUT", "add-user", {"secretKey": "secret-of-local"}, accessKey="local")
+    root("PUT", "set-user-or-group-policy", userOrGroup="local", isGroup="false", policyName="readwrite")
+    root("PUT", "update-group-members", {"group": "staff", "members": ["local"]})
+
+    for name in "groups", "group_mappings":
+        Path(tmp, f"{name}.json").write_text("{}")
+    move(server, tmp, status=0)
+    assert sees(server, "ann") == sees(server, "local") == ["logs"]
+    assert not may(server.client("local", "secret-of-local").put_object, Bucket="logs", Key="k")
+    root("PUT", "set-group-status", group="staff", status="disabled")
+    assert (sees(server, "ann"), sees(server, "local")) == (["logs"], "AccessDenied")
+
+
 def test_an_outage_during_a_second_move_revokes_nothing(make_server, tmp):
     class Failing(disguises.Plain):
         def answer(self, request):
