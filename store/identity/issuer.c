@@ -34,6 +34,7 @@ struct key_set {
     size_t count;
     /* From the discovery document, unchecked; NULL if that was not read. */
     char *sign_in_page, *token_endpoint;
+    uint64_t lead_ms; /* see issuer_lead_ms */
 };
 
 struct issuer {
@@ -188,7 +189,23 @@ static int take(void *arg, const struct http_response *r, const void *p,
     return 0;
 }
 
-static int get(struct http_client *c, const char *path, struct json_tree **out,
+/* A JSON document of the provider. */
+struct document {
+    struct json_tree *tree;
+    uint64_t lead_ms; /* by which its Date was ahead of this server's clock */
+};
+
+static uint64_t lead_of(const struct http_response *r)
+{
+    uint64_t date_ms = 0, now_ms = clock_real_ms();
+
+    return text_parse_http_date(http_response_text(r, "date"), &date_ms) &&
+                   date_ms > now_ms
+               ? date_ms - now_ms
+               : 0;
+}
+
+static int get(struct http_client *c, const char *path, struct document *out,
                struct err *err)
 {
     const struct http_header accept = {"accept", "application/json"};
@@ -210,7 +227,10 @@ static int get(struct http_client *c, const char *path, struct json_tree **out,
     }
     if (rc == 0) {
         rc = json_tree_read(body.data != NULL ? body.data : (uint8_t *)"",
-                            body.len, out, err);
+                            body.len, &out->tree, err);
+    }
+    if (rc == 0) {
+        out->lead_ms = lead_of(&response);
     }
     http_response_free(&response);
     buf_free(&body);
@@ -247,7 +267,7 @@ static int open_client(const struct record_row *p, const char *url,
 }
 
 static int get_url(const struct record_row *p, const char *url,
-                   struct json_tree **out, struct err *err)
+                   struct document *out, struct err *err)
 {
     struct http_client *c = NULL;
     const char *path = NULL;
@@ -263,12 +283,15 @@ static int get_url(const struct record_row *p, const char *url,
 static int get_set(const struct record_row *p, const char *url,
                    struct key_set **out, struct err *err)
 {
-    struct json_tree *tree = NULL;
-    int rc = get_url(p, url, &tree, err);
+    struct document got = {.tree = NULL};
+    int rc = get_url(p, url, &got, err);
 
     if (rc == 0) {
-        rc = read_set(json_tree_root(tree), out, err);
-        json_tree_free(tree);
+        rc = read_set(json_tree_root(got.tree), out, err);
+        json_tree_free(got.tree);
+    }
+    if (rc == 0) {
+        (*out)->lead_ms = got.lead_ms;
     }
     return rc;
 }
@@ -386,23 +409,27 @@ static int discover(const struct record_row *p, struct key_set **out,
     char *url =
         mem_printf("%.*s" ISSUER_DISCOVERY,
                    (int)strlen(issuer) - text_ends(issuer, "/"), issuer);
-    struct json_tree *tree = NULL;
+    struct document got = {.tree = NULL};
     const struct json_node *document;
-    int rc = get_url(p, url, &tree, err);
+    int rc = get_url(p, url, &got, err);
 
     free(url);
     if (rc != 0) {
         return rc;
     }
-    document = json_tree_root(tree);
+    document = json_tree_root(got.tree);
     rc = get_discovered_set(p, document, out, err);
     if (rc == 0) {
         (*out)->sign_in_page =
             mem_strdup(json_text_or(document, "authorization_endpoint", ""));
         (*out)->token_endpoint =
             mem_strdup(json_text_or(document, "token_endpoint", ""));
+        /* The keys may come from another host. */
+        if (got.lead_ms > (*out)->lead_ms) {
+            (*out)->lead_ms = got.lead_ms;
+        }
     }
-    json_tree_free(tree);
+    json_tree_free(got.tree);
     return rc;
 }
 
@@ -608,6 +635,23 @@ int issuer_verify(struct issuers *s, const struct record_row *p,
     rc = consult(s, p, key_id, t, &set, err);
     pthread_mutex_unlock(&s->mutex);
     return rc;
+}
+
+uint64_t issuer_lead_ms(struct issuers *s, const struct record_row *p)
+{
+    char source[RECORD_ROW_HASH + 1];
+    uint64_t lead_ms = 0;
+
+    source_of(p, source);
+    pthread_mutex_lock(&s->mutex);
+    for (size_t i = 0; i < ISSUERS_MAX; i++) {
+        const struct issuer *one = &s->list[i];
+        if (one->set != NULL && strcmp(one->source, source) == 0) {
+            lead_ms = one->set->lead_ms;
+        }
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return lead_ms;
 }
 
 /* ---- the authorization code flow ---- */

@@ -20,6 +20,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct buf;
 struct err;
@@ -56,6 +57,10 @@ int issuer_check_keys(const void *text, size_t len, struct err *err);
  * threads are waiting for them. */
 int issuer_verify(struct issuers *s, const struct record_row *p,
                   const char *key_id, const struct jwt *t, struct err *err);
+
+/* Returns by how much the header Date of the provider's answers was ahead of
+ * this server's clock when the keys were last fetched, or 0. */
+uint64_t issuer_lead_ms(struct issuers *s, const struct record_row *p);
 
 /* ---- the authorization code flow; errors are as above ---- */
 

@@ -4,11 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "meta/meta.h"
 #include "meta/tables/keys/meta_retired.h"
+#include "store/identity/issuer.h"
 #include "store/identity/person.h"
 #include "store/identity/session.h"
 #include "store/identity/web_token.h"
@@ -19,6 +23,9 @@
 /* A session lasts 12 hours at most, but some providers' tokens last weeks. */
 #define PERSON_KEPT_MS (90 * DAY_MS)
 #define PROVIDER_ARN ":oidc-provider/"
+#define LEAD "lead_ms"
+#define DATE_STEP_MS 1000 /* tokens and answers are dated in whole seconds */
+#define TRIES 8           /* when sign-ins race for the row of a lead */
 
 /* ---- all sessions of a person ---- */
 
@@ -53,34 +60,144 @@ int sign_out_person_command(const struct store *store,
     return rc;
 }
 
-static int check_person(const struct store *store, const char *hash,
-                        uint64_t issued_ms, struct err *err)
+/* Gives the time of the last sign-out of the person @hash, or 0. */
+static int read_sign_out(const struct store *store, const char *hash,
+                         uint64_t *out_ms, struct err *err)
 {
     struct record_row row;
     int rc = read_person(store, hash, true, &row, err);
 
-    if (rc == 0 && record_row_has(&row, SIGNED_OUT) &&
-        issued_ms <= record_row_u64(&row, SIGNED_OUT)) {
-        rc = err_set(
-            err, ERR_NOT_FOUND,
-            "an administrator has signed this person out; sign in again");
+    if (rc == 0) {
+        *out_ms = record_row_u64(&row, SIGNED_OUT);
     }
     record_row_free(&row);
     return rc;
 }
 
-int sign_out_check_token(const struct store *store, const struct record_row *p,
+static int refuse(struct err *err)
+{
+    return err_set(
+        err, ERR_NOT_FOUND,
+        "an administrator has signed this person out; sign in again");
+}
+
+static int check_person(const struct store *store, const char *hash,
+                        uint64_t made_ms, struct err *err)
+{
+    uint64_t signed_out_ms = 0;
+    int rc = read_sign_out(store, hash, &signed_out_ms, err);
+
+    return signed_out_ms != 0 && made_ms <= signed_out_ms ? refuse(err) : rc;
+}
+
+/* ---- the tokens of a person ---- */
+
+/* @day counts from 1970. No provider's row has the name that is hashed here, so
+ * the result is not a person's. */
+static int read_lead(const struct store *store, const struct record_row *p,
+                     uint64_t day, bool local, struct record_row *out,
+                     struct err *err)
+{
+    char name[32], hash[RECORD_ROW_HASH + 1];
+
+    snprintf(name, sizeof name, "lead %llu", (unsigned long long)day);
+    record_row_hash(name, p->stored.name, hash);
+    return read_person(store, hash, local, out, err);
+}
+
+/* Raises *@lead_ms to the lead that is recorded for @day. */
+static int find_lead(const struct store *store, const struct record_row *p,
+                     uint64_t day, uint64_t *lead_ms, struct err *err)
+{
+    struct record_row row;
+    int rc = read_lead(store, p, day, true, &row, err);
+
+    if (rc == 0 && record_row_u64(&row, LEAD) > *lead_ms) {
+        *lead_ms = record_row_u64(&row, LEAD);
+    }
+    record_row_free(&row);
+    return rc;
+}
+
+/* The true lead may be a step more than @seen_ms. Recording that much also
+ * limits the writes to one for each second of lead. */
+static int raise_lead(struct store *store, const struct record_row *p,
+                      uint64_t seen_ms, uint64_t now_ms, struct err *err)
+{
+    struct record_row row;
+    int rc = read_lead(store, p, now_ms / DAY_MS, false, &row, err);
+
+    if (rc == 0 && record_row_u64(&row, LEAD) < seen_ms) {
+        record_row_set_u64(&row, LEAD, seen_ms + DATE_STEP_MS);
+        /* It outlasts the sign-outs of the next day. */
+        record_row_set_u64(&row, PERSON_UNTIL,
+                           now_ms + PERSON_KEPT_MS + 2 * DAY_MS);
+        rc = record_row_store(store, &row, now_ms, err);
+    }
+    record_row_free(&row);
+    return rc;
+}
+
+/* Records the lead that is evident now. A failure stops no sign-in, because
+ * somebody may have to sign in to repair the store. */
+static void note_lead(struct store *store, const struct record_row *p,
+                      uint64_t issued_ms)
+{
+    const uint64_t now_ms = clock_real_ms();
+    uint64_t seen_ms = issuer_lead_ms(store->issuers, p), known_ms = 0;
+    struct err err = {{0}};
+    int rc;
+
+    /* Such a Date is not from a clock whose tokens are accepted. */
+    if (seen_ms > WEB_TOKEN_SKEW_MS) {
+        seen_ms = 0;
+    }
+    if (issued_ms > now_ms + seen_ms) {
+        seen_ms = issued_ms - now_ms;
+    }
+    if (seen_ms == 0 || meta_format(store->meta) < SIGN_OUT_PERSON_FORMAT) {
+        return;
+    }
+    rc = find_lead(store, p, now_ms / DAY_MS, &known_ms, &err);
+    for (int i = 0; i < TRIES && known_ms < seen_ms; i++) {
+        rc = raise_lead(store, p, seen_ms, now_ms, &err);
+        if (!record_row_is_conflict(rc)) {
+            break;
+        }
+    }
+    if (rc != 0) {
+        log_errf(LOG_WARN, "identity provider",
+                 "%s: its clock is ahead, and that cannot be recorded, so a "
+                 "sign-out may miss its newest tokens: %s",
+                 provider_url(p), err.text);
+    }
+}
+
+int sign_out_check_token(struct store *store, const struct record_row *p,
                          const struct web_token *t, struct err *err)
 {
+    const uint64_t issued_ms = web_token_issued_ms(t);
     char hash[RECORD_ROW_HASH + 1];
-    uint64_t issued_ms = web_token_issued_ms(t);
+    uint64_t signed_out_ms = 0, lead_ms = 0, day;
+    int rc;
 
     if (issued_ms == 0) {
         return 0; /* a refusal would also hit every later token */
     }
+    note_lead(store, p, issued_ms);
     record_row_hash(p->stored.name, t->subject, hash);
-    return check_person(store, hash, issued_ms, err);
+    rc = read_sign_out(store, hash, &signed_out_ms, err);
+    if (rc != 0 || signed_out_ms == 0) {
+        return rc;
+    }
+    day = signed_out_ms / DAY_MS;
+    for (uint64_t d = day - 1; d <= day + 1 && rc == 0; d++) {
+        rc = find_lead(store, p, d, &lead_ms, err);
+    }
+    return rc == 0 && issued_ms <= signed_out_ms + lead_ms ? refuse(err) : rc;
 }
+
+/* ---- the person of a session ---- */
 
 /* A session in a role has its person only in the keys of web_token_context. */
 static bool hash_web_identity(const struct session *s,

@@ -9,6 +9,11 @@
  * A row /provider:signed-out:HASH ends all sessions that one person got from an
  * identity provider up to some time, and the provider's tokens from before it.
  *
+ * A token is dated by the provider's clock. So rows of the same form record the
+ * provider's *lead* on each day: the most by which its tokens or its answers
+ * were ahead of the store's clock. No token that the store has seen before a
+ * sign-out is dated later than the sign-out plus that lead.
+ *
  * Threads: any.
  */
 #ifndef GODWIT_STORE_SIGN_OUT_H
@@ -51,8 +56,9 @@ int sign_out_person_command(const struct store *store,
                             const struct record_row *p, const char *login,
                             uint64_t now_ms, struct buf *out, struct err *err);
 /* Returns ERR_NOT_FOUND if the verified token @t of the provider @p was issued
- * before its subject was signed out. */
-int sign_out_check_token(const struct store *store, const struct record_row *p,
+ * before its subject was signed out. It waits for the catalogue only if it has
+ * a greater lead to record. */
+int sign_out_check_token(struct store *store, const struct record_row *p,
                          const struct web_token *t, struct err *err);
 
 #endif

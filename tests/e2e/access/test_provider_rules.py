@@ -7,6 +7,7 @@ this machine.
 import contextlib
 import json
 import os
+import time
 
 import pytest
 from botocore.credentials import Credentials
@@ -365,3 +366,22 @@ def test_an_administrator_ends_the_sessions_of_one_person(store, raw, iam, corp)
     assert b"claim sub" in store.cli("provider", "sign-out", "corp", "--user", "Laever").stderr
     for wrong in ["corp"], ["nobody", "--user", "Leaver"]:
         assert store.cli("provider", "sign-out", *wrong, check=False).returncode != 0
+
+
+@pytest.mark.parametrize("evidence", ["token", "date"])
+def test_a_sign_out_ends_the_tokens_of_a_provider_whose_clock_is_ahead(store, raw, request, evidence):
+    issuer = Issuer(algorithm="ES256")
+    request.addfinalizer(issuer.stop)
+    issuer.shift, issuer.proxied = 60, evidence == "token"
+    unused = issuer.token(iat=int(time.time()) + 40)
+    store.cli("provider", "add", "ahead", "--oidc", issuer.url, "--client-id", "godwit", *PATIENT)
+    request.addfinalizer(lambda: store.cli("provider", "rm", "ahead"))
+    store.cli("provider", "map", "ahead", "--claim", "sub=ann", "--attach", "readonly")
+    used = [issuer.token()] if evidence == "token" else []
+    assert all(by_token(raw, token).status == 200 for token in used)
+
+    store.cli("provider", "sign-out", "ahead", "--user", "ann")
+    store.restart()
+    for token in unused, *used:
+        assert "signed this person out" in refusal(by_token(raw, token))[1]
+    eventually(lambda: by_token(raw, issuer.token()).status == 200)

@@ -72,6 +72,7 @@ class Issuer:
         self.codes = {}      # what each unused code was asked with
         self.discovery = {}  # replaces members of the discovery document
         self.shift = 0       # seconds that its clock is ahead
+        self.proxied = False  # True: a proxy with the right time dates its answers
         self.hangs = threading.Event()  # set: it answers
         self.hangs.set()
         self.key_url = None  # where it says that its keys are
@@ -96,6 +97,9 @@ class Issuer:
             def do_POST(self):
                 issuer.asked.append(self.path)
                 issuer.redeem(self)
+
+            def date_time_string(self, timestamp=None):
+                return super().date_time_string(time.time() + (0 if issuer.proxied else issuer.shift))
 
             def log_message(self, *args):
                 pass
