@@ -112,7 +112,14 @@ void spool_distrust(struct spool *s, uint32_t slot)
     }
 }
 
-/* Returns the first of the free slots that have failed least often. */
+/* A stream may still read an object that has left. Its segments are reused
+ * last, but they do count as room: a slow reader must not cost an object. */
+static unsigned reluctance(const struct spool_slot *slot)
+{
+    return 2u * slot->failures + (slot->awaited > 0);
+}
+
+/* Returns the first of the free slots that suit best. */
 static uint32_t free_slot(const struct spool *s)
 {
     uint32_t best = SPOOL_NONE;
@@ -120,7 +127,7 @@ static uint32_t free_slot(const struct spool *s)
     for (uint32_t i = 0; i < s->slot_count; i++) {
         if (s->slots[i].live == 0 && i != s->active &&
             (best == SPOOL_NONE ||
-             s->slots[i].failures < s->slots[best].failures)) {
+             reluctance(&s->slots[i]) < reluctance(&s->slots[best]))) {
             best = i;
         }
     }
@@ -184,7 +191,7 @@ static int find_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
         bool over = s->slot_count > s->slot_max && s->shed_slots == 0 &&
                     spool_slots_used(s) >= s->slot_max;
         *slot = over ? SPOOL_NONE : free_slot(s);
-        if (*slot != SPOOL_NONE && s->slots[*slot].failures > 0 &&
+        if (*slot != SPOOL_NONE && reluctance(&s->slots[*slot]) > 0 &&
             s->slot_count < *slots_max && grow(s, NULL) == 0) {
             *slot = s->slot_count - 1;
         }
@@ -313,6 +320,7 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
     s->round_len = (uint32_t)spool_head_size(header_len);
     s->slots[slot] = (struct spool_slot){.sequence = head.sequence,
                                          .salt = head.salt,
+                                         .awaited = s->slots[slot].awaited,
                                          .failures = s->slots[slot].failures};
     s->active = slot;
     s->shed_slots -= s->shed_slots > 0;

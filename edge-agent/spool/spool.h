@@ -226,7 +226,8 @@ int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
  * check proves nothing about this one. */
 int spool_get_checked(struct spool *s, uint64_t id, struct spool_object *out,
                       struct buf *text, struct err *err);
-/* Payloads of any size, one part after the other. */
+/* Payloads of any size, one part after the other. A stream outlasts its object
+ * until the spool has no other room. Close it before the spool. */
 struct spool_stream;
 int spool_stream_open(struct spool *s, uint64_t id, struct spool_stream **out,
                       struct err *err);

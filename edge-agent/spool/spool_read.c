@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -494,6 +495,17 @@ struct spool_stream {
     uint64_t at; /* in the payload of a reference */
 };
 
+/* Adds @change to the slots of the records from the next to before @end. */
+static void await(struct spool_stream *r, size_t end, int change)
+{
+    for (size_t i = r->next; i < end; i++) {
+        struct spool_slot *slot = &r->spool->slots[r->parts[i].slot];
+
+        CHECK(change > 0 || slot->awaited > 0);
+        slot->awaited += (uint32_t)change;
+    }
+}
+
 static int locate(struct spool_stream *r, const struct index_entry *e,
                   struct err *err)
 {
@@ -508,9 +520,11 @@ static int locate(struct spool_stream *r, const struct index_entry *e,
         *parts = (struct spool_part){e->slot, e->at, e->stored_size};
     }
     if (code == 0) {
+        await(r, r->count, -1);
         free(r->parts);
         r->parts = parts;
         r->count = count;
+        await(r, r->count, 1);
         r->whole = !e->parts;
         r->sequence = r->spool->slots[e->slot].sequence;
     }
@@ -594,6 +608,7 @@ int spool_stream_next(struct spool_stream *r, struct buf *out, bool *more,
     }
     skip = SPOOL_RECORD + (size_t)rec.key_len + rec.meta_len;
     buf_append(out, r->record.data + skip, rec.payload_len);
+    await(r, r->next + 1, -1);
     *more = ++r->next < r->count;
     return 0;
 }
@@ -601,6 +616,7 @@ int spool_stream_next(struct spool_stream *r, struct buf *out, bool *more,
 void spool_stream_close(struct spool_stream *r)
 {
     if (r != NULL) {
+        await(r, r->count, -1);
         buf_free(&r->record);
         free(r->parts);
         free(r);

@@ -17,6 +17,7 @@ struct spool_slot {
     uint32_t live;   /* records held, parts and those of open uploads, too */
     uint64_t weight; /* of those: about the bytes that moving them takes */
     uint32_t open_parts; /* those of the records that open uploads hold */
+    uint32_t awaited;    /* records that open streams have yet to read */
     bool confirmed; /* at the start: a later round follows its moved objects */
     bool flawed;    /* a part could not be read: see spool_doubt.h */
     bool pinned;    /* it is held for the objects that it may hide */

@@ -12,7 +12,7 @@ static bool is_empty(const struct spool *s)
         return false;
     }
     for (uint32_t i = 0; i < s->slot_count; i++) {
-        if (s->slots[i].live > 0) {
+        if (s->slots[i].live > 0 || s->slots[i].awaited > 0) {
             return false;
         }
     }

@@ -4,7 +4,9 @@ large files go in parts, and their headers arrive at the store.
 Method: boto3, rclone and plain requests at an agent.
 """
 import base64
+import contextlib
 import hashlib
+import http.client
 import io
 import os
 import re
@@ -234,6 +236,23 @@ def test_ranges_come_from_the_spool_and_from_the_cache(make_device, tmp_path):
             assert ask(If_Match="*")[1] == body
     finally:
         a.kill()
+
+
+@pytest.mark.parametrize("spool, whole", [("16MiB", True), ("4MiB", False)])
+def test_a_read_outlasts_the_delivery_but_costs_no_object(make_device, spool, whole):
+    d, body = make_device("--local-read", "--max-bytes", spool, "--hours", util.distant_hours()), util.blob(3 * MIB)
+    d.give("read", body)
+    with contextlib.closing(edge_agent.Unix(os.path.join(d.data, "socket"))) as reader:
+        reader.request("GET", "/this-device/read")
+        answer = reader.getresponse()
+        d.flush()
+        d.give("next", bytes(3 * MIB))
+        if whole:
+            assert answer.read() == body
+        else:
+            with pytest.raises(http.client.IncompleteRead) as cut:
+                answer.read()
+            assert body.startswith(cut.value.partial)
 
 
 def test_put_and_get_lose_no_bytes(make_agent, tmp_path):
