@@ -30,7 +30,7 @@ struct intake_put {
     struct intake_route route;
     size_t name_len; /* 0: it is never gathered */
     uint64_t mark;
-    uint64_t size, declared_size;
+    uint64_t size, to_reserve;
     uint64_t time_ms;
     bool direct;
     struct prim_hash md5;
@@ -141,7 +141,7 @@ static int open_put(struct intake *in, const struct intake_what *what,
         free(p);
         return code;
     }
-    p->declared_size = what->size;
+    p->to_reserve = what->has_room ? 0 : what->size;
     p->time_ms = what->time_ms;
     p->direct = what->direct;
     p->key = mem_dup(what->key, what->key_len);
@@ -438,11 +438,11 @@ static int reserve(struct intake_put *p, struct err *err)
         return ring_upload_open(intake_ring(p->in),
                                 (unsigned)p->route.keep_rule, &p->kept, err);
     }
-    if (p->direct || p->upload.unsized) {
+    if (p->direct || p->to_reserve == 0) {
         return 0;
     }
     code = spool_reserve(p->in->spool, &p->upload,
-                         intake_sealed_max(p->declared_size), p->class_id, err);
+                         intake_sealed_max(p->to_reserve), p->class_id, err);
     if (code == ERR_FULL && p->stream != NULL) {
         p->upload.unsized = true; /* it may fit once it is compressed */
         return 0;

@@ -10,6 +10,7 @@
 #include "base/rng.h"
 #include "base/wire.h"
 #include "edge-agent/intake/intake_internal.h"
+#include "edge-agent/spool/spool_rewrite.h"
 
 #define RUN INTAKE_SMALL
 
@@ -175,6 +176,18 @@ int stage_read(struct stage *s, uint32_t number, struct buf *out, bool *more,
     }
     buf_free(&sealed);
     return code;
+}
+
+void stage_release(struct stage *s, uint32_t number)
+{
+    if (s->kept == NULL) {
+        spool_rewrite_release(s->in->spool, &s->upload, number);
+    }
+}
+
+const struct spool_upload *stage_upload(const struct stage *s)
+{
+    return &s->upload;
 }
 
 void stage_free(struct stage *s)

@@ -19,6 +19,7 @@ struct buf;
 struct err;
 struct intake;
 struct intake_what;
+struct spool_upload;
 struct stage;
 
 /* Other objects are shed for it only if @may_shed. ERR_BUSY: too many large
@@ -37,6 +38,10 @@ int stage_end(struct stage *s, struct err *err);
  * false with the last one. */
 int stage_read(struct stage *s, uint32_t number, struct buf *out, bool *more,
                struct err *err);
+/* Frees the room of the runs before @number, unless they are in the ring. */
+void stage_release(struct stage *s, uint32_t number);
+/* Returns its parts in the spool. */
+const struct spool_upload *stage_upload(const struct stage *s);
 void stage_free(struct stage *s); /* accepts NULL */
 
 #endif

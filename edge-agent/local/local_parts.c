@@ -253,6 +253,7 @@ static void on_turn(struct loop_timer *t)
         code = intake_put_finish(r->put, on_durable, r, &err);
     }
     if (code != 0) {
+        code = multipart_explain(p->completing->parts, code, &err);
         local_fail(r, code, err.text);
         return;
     }
@@ -390,6 +391,7 @@ void local_parts_done(struct request *r)
     if (p->completing != NULL && multipart_is_spent(p->completing->parts)) {
         remove_upload(r->s3, p->completing);
     } else if (p->completing != NULL) {
+        multipart_pause(p->completing->parts);
         p->completing->completing = false;
     }
     loop_timer_clear(&p->turn);

@@ -7,9 +7,14 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/intake/stage.h"
+#include "edge-agent/spool/spool_rewrite.h"
+
+/* Parts are released a little after their bytes were sealed and written. */
+#define LAG (2 * INTAKE_SMALL)
 
 struct part {
     unsigned number;
@@ -30,6 +35,8 @@ struct multipart {
     size_t at;     /* the part that is read, and its next run */
     uint32_t run;
     bool spent;
+    uint64_t lead;            /* the bytes that the completion needs */
+    struct spool_upload room; /* has no parts, and only reserves them */
     struct intake_arrival arrival;
 };
 
@@ -69,6 +76,7 @@ void multipart_free(struct multipart *m)
         stage_free(m->parts[i].stage);
     }
     names_free_each(m->texts, sizeof m->texts / sizeof m->texts[0]);
+    multipart_pause(m);
     intake_arrival_end(&m->arrival);
     free(m->parts);
     free(m->key);
@@ -84,13 +92,18 @@ bool multipart_is_of(const struct multipart *m, const void *key, size_t len)
 int multipart_stage(struct multipart *m, uint64_t size, struct stage **out,
                     struct err *err)
 {
-    uint64_t half = spool_object_max(intake_spool(m->in)) / 2;
+    uint64_t max = spool_object_max(intake_spool(m->in));
 
     if (intake_keep_rule(m->in, m->key, m->what.key_len) >= 0) {
         return stage_open_kept(m->in, &m->what, m->size, size, out, err);
     }
+    if (size > max - smaller_u64(max, m->size)) {
+        return err_set(err, ERR_FULL,
+                       "the spool is full: with this part, the upload is "
+                       "larger than the whole spool");
+    }
     return stage_open(m->in, m->what.class_id,
-                      size > 0 && m->size + size <= half, out, err);
+                      size > 0 && m->size + size <= max / 2, out, err);
 }
 
 void multipart_add(struct multipart *m, unsigned number, struct stage *stage,
@@ -196,6 +209,39 @@ static void skip_unchosen(struct multipart *m)
     }
 }
 
+/* The object takes the room that its parts leave, so only its lead over them is
+ * reserved. That stays reserved to the end, or another large object could take
+ * the freed room. Returns false if the put must find all its room itself. */
+static bool reserve(struct multipart *m)
+{
+    struct spool *spool = intake_spool(m->in);
+    const struct spool_upload **uploads;
+    size_t count = 0;
+
+    m->lead = 0;
+    if (m->what.size <= LAG ||
+        intake_keep_rule(m->in, m->key, m->what.key_len) >= 0) {
+        return false;
+    }
+    uploads = mem_calloc(m->count, sizeof(const struct spool_upload *));
+    for (size_t i = 0; i < m->count; i++) {
+        if (m->parts[i].chosen) {
+            uploads[count] = stage_upload(m->parts[i].stage);
+            /* A part that waits in the ring frees nothing here. */
+            m->lead += uploads[count++]->count == 0 ? m->parts[i].size : 0;
+        }
+    }
+    m->lead += spool_rewrite_lead(spool, uploads, count) + LAG;
+    free(uploads);
+    return m->lead < m->what.size &&
+           spool_reserve(spool, &m->room, m->lead, m->what.class_id, NULL) == 0;
+}
+
+void multipart_pause(struct multipart *m)
+{
+    spool_abort(intake_spool(m->in), &m->room);
+}
+
 int multipart_complete(struct multipart *m, const char *xml,
                        struct intake_put **put, char etag[MULTIPART_ETAG_MAX],
                        struct err *err)
@@ -216,7 +262,12 @@ int multipart_complete(struct multipart *m, const char *xml,
     }
     m->at = m->run = 0;
     skip_unchosen(m);
-    return intake_put_open(m->in, &m->what, put, err);
+    m->what.has_room = reserve(m);
+    code = intake_put_open(m->in, &m->what, put, err);
+    if (code != 0) {
+        multipart_pause(m);
+    }
+    return code;
 }
 
 int multipart_next(struct multipart *m, struct buf *out, bool *more,
@@ -225,6 +276,11 @@ int multipart_next(struct multipart *m, struct buf *out, bool *more,
     struct part *p = &m->parts[m->at];
     int code = stage_read(p->stage, m->run++, out, more, err);
 
+    /* A put that finds no room says so before this, and can be tried again. */
+    if (code == 0 && m->run > LAG / INTAKE_SMALL) {
+        stage_release(p->stage, m->run);
+        m->spent = true;
+    }
     if (code == 0 && !*more) {
         stage_free(p->stage);
         p->stage = NULL;
@@ -240,4 +296,15 @@ int multipart_next(struct multipart *m, struct buf *out, bool *more,
 bool multipart_is_spent(const struct multipart *m)
 {
     return m->spent;
+}
+
+int multipart_explain(const struct multipart *m, int code, struct err *err)
+{
+    if (code != ERR_FULL || m->spent || m->lead == 0) {
+        return code;
+    }
+    return err_wrap(err, code,
+                    "the completion needs %llu free bytes beside the parts; "
+                    "parts that are sent one at a time need the least",
+                    (unsigned long long)smaller_u64(m->lead, m->what.size));
 }

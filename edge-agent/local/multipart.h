@@ -1,7 +1,7 @@
 /* multipart.h: one multipart upload by a local program.
  *
  * Its parts wait as stages (edge-agent/intake/stage.h). When it is complete
- * they are put in order as one object, and each is freed as soon as it was
+ * they are put in order as one object, which takes over their room as they are
  * read. So only the finished object is durable, and a restart forgets the
  * upload.
  *
@@ -26,7 +26,8 @@ void multipart_free(struct multipart *m);
 bool multipart_is_of(const struct multipart *m, const void *key, size_t len);
 
 /* Opens a stage for a part of @size bytes (0: not known). Nothing is shed for
- * an upload beyond half of the spool, because it may never fit. */
+ * an upload beyond half of the spool, because it may never fit. ERR_FULL:
+ * it certainly does not. */
 int multipart_stage(struct multipart *m, uint64_t size, struct stage **out,
                     struct err *err);
 /* Takes the ended @stage, in place of an earlier part of this number. */
@@ -42,7 +43,11 @@ int multipart_complete(struct multipart *m, const char *xml,
 /* Appends the next run of the chosen parts; *@more is false with the last. */
 int multipart_next(struct multipart *m, struct buf *out, bool *more,
                    struct err *err);
-/* Returns true once multipart_next has freed a part: it cannot begin again. */
+/* Adds the cause to an error of the put, and returns @code. */
+int multipart_explain(const struct multipart *m, int code, struct err *err);
+/* Gives back the reserved room, after a completion has failed. */
+void multipart_pause(struct multipart *m);
+/* Returns true once multipart_next has freed a run: it cannot begin again. */
 bool multipart_is_spent(const struct multipart *m);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/wire.h"
 #include "edge-agent/spool/spool_reference.h"
 #include "edge-agent/spool/spool_refused.h"
+#include "edge-agent/spool/spool_rewrite.h"
 #include "edge-agent/spool/spool_state.h"
 
 #define ENTRIES_MAX (SPOOL_SEGMENT / SPOOL_RECORD)
@@ -774,7 +775,7 @@ int spool_finish(struct spool *s, struct spool_upload *u,
     uint8_t *none;
     int code;
 
-    CHECK(u->count > 0);
+    CHECK(u->count > 0 && u->released == 0);
     code = begin_of(s, u, object->key_len, object->meta_len, 0,
                     object->class_id, &none, err);
     if (code != 0) {
@@ -796,14 +797,7 @@ int spool_finish(struct spool *s, struct spool_upload *u,
 
 void spool_abort(struct spool *s, struct spool_upload *u)
 {
-    for (uint32_t i = 0; i < u->count; i++) {
-        struct spool_slot *slot = &s->slots[u->parts[i].slot];
-
-        CHECK(slot->open_parts > 0);
-        slot->open_parts--;
-        spool_release(slot, spool_part_weight(&u->parts[i], OPEN_SIZE));
-    }
-    s->hopeless = u->count > 0 ? 0 : s->hopeless;
+    spool_rewrite_release(s, u, u->count);
     CHECK(s->promised >= u->promised);
     s->promised -= u->promised;
     free(u->parts);

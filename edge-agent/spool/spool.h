@@ -162,6 +162,7 @@ struct spool_part;
 struct spool_upload {
     uint32_t tag;
     uint32_t count;
+    uint32_t released; /* the first parts, see spool_rewrite.h */
     uint64_t stored_size;
     uint64_t failures; /* the spool's, when it began */
     struct spool_part *parts;

@@ -190,6 +190,33 @@ def test_an_abort_or_a_restart_frees_the_room_of_parts(make_agent):
         assert u.part(1, b"x") == 404
 
 
+@pytest.mark.parametrize("readings", [False, True])
+def test_an_upload_is_completed_in_the_room_of_its_parts(make_agent, readings):
+    a = make_agent("--local-read", "--max-bytes", "8MiB")
+    u, size = Upload(a, "k"), MIB // 2 if readings else 5 * MIB
+    parts = [(n + 1, util.blob(size, n)) for n in range(5 * MIB // size)]
+    for number, body in parts:
+        assert u.part(number, body) == 200
+        if readings:  # They keep every segment of the parts in use.
+            a.put(f"readings/{number}", body[:100])
+    status, text, _ = a.ask("PUT", u.path + "&partNumber=99", None, {"Content-Length": str(3 * MIB)})
+    assert status == 507 and b"larger than the whole spool" in text
+    assert u.complete(parts).endswith(f"-{len(parts)}")
+    assert a.ask("GET", "/bucket/k")[1] == b"".join(body for _, body in parts)
+    a.kill()
+    assert a.command("verify").stdout == f"{1 + readings * len(parts)} objects, 0 damaged\n"
+
+
+def test_a_completion_without_room_can_be_repeated(make_agent):
+    a = make_agent("--max-bytes", "4MiB")
+    u, other, body = Upload(a, "k"), Upload(a, "other"), bytes(7 * MIB // 4)
+    assert u.part(1, body) == other.part(1, body) == 200
+    assert u.complete([(1, body)]) == "InsufficientStorage"
+    assert "free bytes beside the parts" in a.text()
+    assert a.ask("DELETE", other.path)[0] == 204
+    assert u.complete([(1, body)]).endswith("-1")
+
+
 def test_headers_arrive_at_the_store(make_device):
     d = make_device(seal="cluster")
     headers = {"cache-control": "max-age=60", "content-encoding": "gzip",
