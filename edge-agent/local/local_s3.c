@@ -530,12 +530,33 @@ static bool admit(struct request *r)
     return true;
 }
 
-/* "/BUCKET" or "/BUCKET/KEY". */
+static bool begins_with_bucket(const char *path, const char *place)
+{
+    size_t len = strcspn(path, "/");
+
+    return place != NULL && strncmp(path, place, len) == 0 && place[len] == '/';
+}
+
+/* Any other host name may be just a name of the agent. So may this one, if the
+ * path names the device's bucket too. */
+static bool host_names_bucket(const struct request *r, const char *path)
+{
+    const char *host = http_field(&r->x->head, "Host");
+
+    return host != NULL && text_starts(host, "this-device.") &&
+           !begins_with_bucket(path, BACKLOG_OWN_PLACE) &&
+           !begins_with_bucket(path, r->s3->options.below);
+}
+
+/* "/BUCKET" or "/BUCKET/KEY", unless the bucket is in the host name. */
 static int parse_path(struct request *r, struct err *err)
 {
     const char *path = r->x->head.path + 1;
     const char *slash;
 
+    if (host_names_bucket(r, path)) {
+        buf_str(&r->name, BACKLOG_OWN_PLACE);
+    }
     if (!text_uri_decode(&r->name, path, strlen(path)) || r->name.len == 0 ||
         memchr(r->name.data, '\0', r->name.len) != NULL ||
         !text_utf8(r->name.data, r->name.len)) {

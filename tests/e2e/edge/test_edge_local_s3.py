@@ -52,6 +52,23 @@ def test_one_url_works_before_and_after_the_enrolment(make_agent, store):
     assert [o["Key"] for o in stored] == ["fixed/early", "fixed/late"]
 
 
+def test_the_own_bucket_may_be_in_the_host_name(make_agent):
+    a, host = make_agent(), "this-device.localhost:9080"
+    for path in "temp/a", "b", "this-device/c":
+        a.put(path, b"1", Host=host)
+    a.put("other/d", b"1", Host="agent.localhost")
+    assert (a.keys("this-device"), a.keys("temp"), a.keys("other")) == (["b", "c", "temp/a"], [], ["d"])
+    assert b"<Key>temp/a</Key>" in a.ask("GET", "/?list-type=2", None, {"Host": host})[1]
+
+
+def test_an_enrolled_device_finds_its_bucket_in_the_host_name_or_the_path(make_device):
+    d = make_device()
+    for path in "temp/a", "sensors/" + d.key("b"):
+        d.put(path, b"1", Host="this-device.localhost")
+    d.flush()
+    assert d.versions() == {"temp/a": 1, "b": 1}
+
+
 def test_signed_chunks_are_decoded(make_agent):
     def put(body, length):
         return a.ask("PUT", "/bucket/k", body, {
