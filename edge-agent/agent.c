@@ -786,6 +786,9 @@ static int start(struct agent *a, const struct agent_config *given,
     }
     if (code == 0) {
         state_files_repair(c->data);
+        code = flags_settle_recipients(c, err);
+    }
+    if (code == 0) {
         code = flags_token(c->token_file, &a->token, err);
     }
     if (code == 0) {

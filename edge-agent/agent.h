@@ -35,6 +35,7 @@ struct agent_config {
     bool watch_subfolders, watch_drop, watch_leave;
     struct sources_config sources;
     struct config_list recipient, redact_metadata, reveal_subject;
+    bool recipients_differ; /* the flags name some, but not all of the file */
     char *cipher;
     char *format;
     uint64_t max_bytes;

@@ -1,16 +1,74 @@
 #include "edge-agent/flags.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/files/fs.h"
 #include "base/files/text_file.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/settings/config_slips.h"
 #include "edge-agent/agent.h"
 
 #define TOKEN_MAX 256
 #define TOKEN_MIN 16
+#define CHECKED "recipients-checked"
+
+/* Flags win over the file that one of them names, so they are read twice. */
+int flags_read(struct agent_config *c, int argc, char **argv, int *rest,
+               struct err *err)
+{
+    char **copy = mem_dup(argv, (size_t)(argc + 1) * sizeof argv[0]);
+    struct agent_config first = {0};
+    int code;
+
+    config_slips_warn_of_repeats(agent_table, argc, argv);
+    config_init(agent_table, &first);
+    config_init(agent_table, c);
+    code = config_args(agent_table, &first, argc, copy, rest, err);
+    free(copy);
+    if (code == 0 && first.config != NULL && *first.config != '\0') {
+        code = config_file(agent_table, c, first.config, err);
+    }
+    for (size_t i = 0; i < c->recipient.count; i++) {
+        c->recipients_differ |=
+            first.recipient.count > 0 &&
+            !names_include(first.recipient.items, first.recipient.count,
+                           c->recipient.items[i]);
+    }
+    config_free(agent_table, &first);
+    return code == 0 ? config_args(agent_table, c, argc, argv, rest, err)
+                     : code;
+}
+
+/* Replacing the file's recipients could lock an owner out, and adding to them
+ * could let a withdrawn key read on. But a device that has added them since an
+ * earlier release must go on collecting. */
+int flags_settle_recipients(const struct agent_config *c, struct err *err)
+{
+    static const char why[] =
+        "--recipient leaves out a recipient of --config; name all recipients "
+        "in the file, and remove the flag";
+    bool checked = fs_has(c->data, CHECKED);
+    char *path;
+
+    if (c->recipients_differ && (checked || !fs_has(c->data, "spool"))) {
+        return err_set(err, ERR_BAD_INPUT, "%s", why);
+    }
+    if (c->recipients_differ) {
+        log_line(LOG_WARN, "sealing for both, as earlier releases did", "why",
+                 why, NULL);
+    } else if (!checked) {
+        path = agent_path(c->data, CHECKED);
+        (void)fs_write(path, "", 0, 0600,
+                       NULL); /* the next start tries again */
+        free(path);
+    }
+    return 0;
+}
 
 int flags_when_full(const char *text, enum spool_full *out, struct err *err)
 {

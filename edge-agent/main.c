@@ -24,6 +24,7 @@
 #include "edge-agent/agent.h"
 #include "edge-agent/enroll.h"
 #include "edge-agent/first_start.h"
+#include "edge-agent/flags.h"
 #include "edge-agent/intake/local_zone.h"
 #include "edge-agent/intake/losses.h"
 #include "edge-agent/keep/trigger.h"
@@ -768,27 +769,6 @@ static void print_man(void)
     buf_free(&b);
 }
 
-/* Flags win over the file that one of them names, so they are read twice. */
-static int read_config(struct agent_config *c, int argc, char **argv, int *rest,
-                       struct err *err)
-{
-    char **copy = mem_dup(argv, (size_t)(argc + 1) * sizeof argv[0]);
-    struct agent_config first = {0};
-    int code;
-
-    config_slips_warn_of_repeats(agent_table, argc, argv);
-    config_init(agent_table, &first);
-    config_init(agent_table, c);
-    code = config_args(agent_table, &first, argc, copy, rest, err);
-    free(copy);
-    if (code == 0 && first.config != NULL && *first.config != '\0') {
-        code = config_file(agent_table, c, first.config, err);
-    }
-    config_free(agent_table, &first);
-    return code == 0 ? config_args(agent_table, c, argc, argv, rest, err)
-                     : code;
-}
-
 static void warn_of_names(const char *setting, const struct config_list *names)
 {
     for (size_t i = 0; i < names->count; i++) {
@@ -827,7 +807,7 @@ static int run_command(const struct command *cmd, int argc, char **argv)
             break;
         }
     }
-    code = code == 0 ? read_config(&c, argc, argv, &rest, &err) : code;
+    code = code == 0 ? flags_read(&c, argc, argv, &rest, &err) : code;
     warn_of_names("redact-metadata", &c.redact_metadata);
     warn_of_names("reveal-subject", &c.reveal_subject);
     if (code == 0 && !log_level_parse(c.log_level, &level)) {

@@ -220,7 +220,7 @@ const struct config_row agent_table[] = {
      "Needs --update-key."},
     {"config", CONFIG_STRING, AT(config), NULL, 0, 0, "FILE",
      "Read settings from a file of \"key = value\" lines; flags override "
-     "them."},
+     "them, but a repeatable one adds to them."},
     {"log-level", CONFIG_STRING, AT(log_level), "info", 0, 0, "LEVEL",
      "error, warn, info or debug."},
     {0},
