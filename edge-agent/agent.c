@@ -789,7 +789,7 @@ static int start(struct agent *a, const struct agent_config *given,
         code = flags_settle_recipients(c, err);
     }
     if (code == 0) {
-        code = flags_token(c->token_file, &a->token, err);
+        code = flags_guard(c, &a->token, err);
     }
     if (code == 0) {
         code = use_settings(a, err);
@@ -823,6 +823,7 @@ static int start(struct agent *a, const struct agent_config *given,
     }
     options.loop = a->loop;
     options.token = a->token;
+    options.token_always = c->token_always;
     options.below = a->below;
     options.fetch = a->fetch;
     options.sync = a->sync;

@@ -50,6 +50,7 @@ struct agent_config {
     char *trigger_topic;
     uint64_t fetch_limit;
     char *token_file;
+    bool token_always;
     char *bucket;
     char *prefix;
     char *gateway;

@@ -27,5 +27,7 @@ int flags_intake(const struct agent_config *c, bool names,
                  struct err *err);
 /* Reads --token-file, unless @path is NULL. The caller frees *@out. */
 int flags_token(const char *path, char **out, struct err *err);
+/* The same for an agent that starts. Warns if the token guards no address. */
+int flags_guard(const struct agent_config *c, char **token, struct err *err);
 
 #endif

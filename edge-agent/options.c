@@ -128,7 +128,11 @@ const struct config_row agent_table[] = {
     {"mqtt-key", CONFIG_STRING, AT(mqtt_key), NULL, 0, 0, "FILE",
      "The private key of --mqtt-cert (PEM)."},
     {"token-file", CONFIG_STRING, AT(token_file), NULL, 0, 0, "FILE",
-     "Requests from other machines need the token in this file."},
+     "Requests from other machines need the token in this file. Behind a proxy "
+     "or a tunnel on this device, add --token-always."},
+    {"token-always", CONFIG_BOOL, AT(token_always), NULL, 0, 0, NULL,
+     "Demand the token of every request, also at the loopback address and the "
+     "socket. The other commands then need --token-file too."},
     {"bucket", CONFIG_STRING, AT(bucket), "inbox", 0, 0, "NAME",
      "Bucket for watched files, MQTT messages, collected lines, and files "
      "given to `put` without an object key."},

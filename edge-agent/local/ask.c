@@ -160,10 +160,14 @@ int ask(const struct ask *a, int *status, struct buf *body, struct err *err)
     if (code != 0) {
         return code;
     }
-    buf_printf(&b,
-               "%s %s HTTP/1.1\r\nHost: agent\r\nConnection: close\r\n"
-               "%sContent-Length: %llu\r\n\r\n",
-               a->method, a->path, a->fields != NULL ? a->fields : "",
+    buf_printf(&b, "%s %s HTTP/1.1\r\nHost: agent\r\nConnection: close\r\n",
+               a->method, a->path);
+    /* A header that cannot be parsed would fail where no token is needed. */
+    if (a->token != NULL && !text_has_control(a->token, strlen(a->token))) {
+        buf_printf(&b, "Authorization: Bearer %s\r\n", a->token);
+    }
+    buf_printf(&b, "%sContent-Length: %llu\r\n\r\n",
+               a->fields != NULL ? a->fields : "",
                (unsigned long long)a->body_len + a->start.len);
     buf_append(&b, a->start.data, a->start.len);
     code = send_all(fd, b.data, b.len, err);

@@ -515,6 +515,12 @@ static bool admit(struct request *r)
         size_t len = strlen(token);
         known = strlen(auth + 7) == len && mem_diff(auth + 7, token, len) == 0;
     }
+    if (!known && r->s3->options.token_always) {
+        local_error(r, 403, "AccessDenied",
+                    "every request needs the agent's token; give godwit-edge "
+                    "a --token-file that it can read");
+        return false;
+    }
     if (!known &&
         (!r->x->local || (token != NULL && is_forwarded(&r->x->head)))) {
         local_error(r, 403, "AccessDenied",
