@@ -23,7 +23,8 @@ struct stage {
     size_t run_len; /* of the text in a full run */
     uint32_t runs;
     struct spool_upload upload;
-    struct ring_upload *kept; /* in its place, or NULL */
+    struct spool_upload sorted; /* has taken over the first runs */
+    struct ring_upload *kept;   /* in their place, or NULL */
     int keep_rule;
     uint64_t staged; /* by the whole upload, if it is kept */
 };
@@ -46,6 +47,7 @@ int stage_open(struct intake *in, uint8_t class_id, bool may_shed,
     s->text = mem_alloc(RUN);
     s->run_len = RUN;
     s->upload.unsized = !may_shed;
+    s->sorted.unsized = true;
     rng_bytes(s->key, sizeof s->key);
     in->large++;
     *out = s;
@@ -160,9 +162,11 @@ int stage_read(struct stage *s, uint32_t number, struct buf *out, bool *more,
 {
     uint8_t nonce[PRIM_NONCE] = {0};
     struct buf sealed = {0};
-    int code = s->kept != NULL ? ring_upload_read(s->kept, number, &sealed, err)
-                               : spool_part_read(s->in->spool, &s->upload,
-                                                 number, &sealed, err);
+    const struct spool_upload *u =
+        number < s->sorted.count ? &s->sorted : &s->upload;
+    int code = s->kept != NULL
+                   ? ring_upload_read(s->kept, number, &sealed, err)
+                   : spool_part_read(s->in->spool, u, number, &sealed, err);
 
     if (code == 0) {
         store_u32(nonce, number);
@@ -181,13 +185,33 @@ int stage_read(struct stage *s, uint32_t number, struct buf *out, bool *more,
 void stage_release(struct stage *s, uint32_t number)
 {
     if (s->kept == NULL) {
+        spool_rewrite_release(s->in->spool, &s->sorted,
+                              (uint32_t)smaller_u64(number, s->sorted.count));
         spool_rewrite_release(s->in->spool, &s->upload, number);
     }
 }
 
-const struct spool_upload *stage_upload(const struct stage *s)
+bool stage_uploads(const struct stage *s, const struct spool_upload *out[2])
 {
-    return &s->upload;
+    out[0] = &s->sorted;
+    out[1] = &s->upload;
+    return s->kept == NULL;
+}
+
+int stage_sort(struct stage *s, struct err *err)
+{
+    int code = intake_judge_budget(s->in, s->class_id, err);
+
+    if (code != 0) {
+        return code;
+    }
+    return spool_rewrite_copy(s->in->spool, &s->upload, &s->sorted, s->class_id,
+                              err);
+}
+
+uint64_t stage_age(const struct stage *s)
+{
+    return spool_rewrite_age(s->in->spool, &s->upload);
 }
 
 void stage_free(struct stage *s)
@@ -196,6 +220,7 @@ void stage_free(struct stage *s)
         drop_text(s);
         ring_upload_free(s->kept);
         spool_abort(s->in->spool, &s->upload);
+        spool_abort(s->in->spool, &s->sorted);
         mem_wipe(s->key, sizeof s->key);
         free(s);
     }

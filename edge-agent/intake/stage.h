@@ -40,8 +40,16 @@ int stage_read(struct stage *s, uint32_t number, struct buf *out, bool *more,
                struct err *err);
 /* Frees the room of the runs before @number, unless they are in the ring. */
 void stage_release(struct stage *s, uint32_t number);
-/* Returns its parts in the spool. */
-const struct spool_upload *stage_upload(const struct stage *s);
+/* Gives the uploads that hold its runs, in order. False if the ring has them.
+ */
+bool stage_uploads(const struct stage *s, const struct spool_upload *out[2]);
+/* Copies about a segment's worth of runs, so that they share it with no other
+ * stage (spool_rewrite.h). Nothing is shed for that, and the stage stays usable
+ * after an error. Call it only if stage_age is below UINT64_MAX, and before any
+ * release. */
+int stage_sort(struct stage *s, struct err *err);
+/* Returns spool_rewrite_age of the runs that are not sorted. */
+uint64_t stage_age(const struct stage *s);
 void stage_free(struct stage *s); /* accepts NULL */
 
 #endif

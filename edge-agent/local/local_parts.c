@@ -231,9 +231,12 @@ static void on_turn(struct loop_timer *t)
     struct buf run = {0};
     struct err err;
     bool more = true;
-    int code = 0;
+    int code = r->put == NULL
+                   ? multipart_open(p->completing->parts, &r->put, &err)
+                   : 0;
 
-    for (int i = 0; i < RUNS_AT_ONCE && code == 0 && more; i++) {
+    for (int i = 0; i < RUNS_AT_ONCE && code == 0 && r->put != NULL && more;
+         i++) {
         buf_clear(&run);
         code = multipart_next(p->completing->parts, &run, &more, &err);
         if (code == 0) {
@@ -272,8 +275,7 @@ static int complete(struct request *r, struct upload *u, struct err *err)
     }
     if (code == 0) {
         buf_char(&p->xml, '\0');
-        code = multipart_complete(u->parts, (char *)p->xml.data, &r->put,
-                                  p->etag, err);
+        code = multipart_complete(u->parts, (char *)p->xml.data, p->etag, err);
     }
     buf_free(&p->xml);
     if (code == 0) {

@@ -15,6 +15,7 @@
 
 /* Parts are released a little after their bytes were sealed and written. */
 #define LAG (2 * INTAKE_SMALL)
+#define SORTED_LEAD (3 * SPOOL_SEGMENT) /* sorting gives no smaller one */
 
 struct part {
     unsigned number;
@@ -34,7 +35,7 @@ struct multipart {
     uint64_t size; /* of all */
     size_t at;     /* the part that is read, and its next run */
     uint32_t run;
-    bool spent;
+    bool spent, sorting;
     uint64_t lead;            /* the bytes that the completion needs */
     struct spool_upload room; /* has no parts, and only reserves them */
     struct intake_arrival arrival;
@@ -223,12 +224,14 @@ static bool reserve(struct multipart *m)
         intake_keep_rule(m->in, m->key, m->what.key_len) >= 0) {
         return false;
     }
-    uploads = mem_calloc(m->count, sizeof(const struct spool_upload *));
+    uploads = mem_calloc(2 * m->count, sizeof(const struct spool_upload *));
     for (size_t i = 0; i < m->count; i++) {
-        if (m->parts[i].chosen) {
-            uploads[count] = stage_upload(m->parts[i].stage);
-            /* A part that waits in the ring frees nothing here. */
-            m->lead += uploads[count++]->count == 0 ? m->parts[i].size : 0;
+        const struct part *p = &m->parts[i];
+
+        if (p->chosen && stage_uploads(p->stage, uploads + count)) {
+            count += 2;
+        } else if (p->chosen) { /* A part in the ring frees nothing here. */
+            m->lead += p->size;
         }
     }
     m->lead += spool_rewrite_lead(spool, uploads, count) + LAG;
@@ -243,8 +246,7 @@ void multipart_pause(struct multipart *m)
 }
 
 int multipart_complete(struct multipart *m, const char *xml,
-                       struct intake_put **put, char etag[MULTIPART_ETAG_MAX],
-                       struct err *err)
+                       char etag[MULTIPART_ETAG_MAX], struct err *err)
 {
     int code;
 
@@ -262,12 +264,41 @@ int multipart_complete(struct multipart *m, const char *xml,
     }
     m->at = m->run = 0;
     skip_unchosen(m);
-    m->what.has_room = reserve(m);
-    code = intake_put_open(m->in, &m->what, put, err);
-    if (code != 0) {
-        multipart_pause(m);
+    m->sorting = false;
+    return 0;
+}
+
+/* Sorts the oldest runs first, because that frees their segments soonest.
+ * Returns false if no more can be sorted. */
+static bool sort_some(struct multipart *m)
+{
+    struct stage *oldest = NULL;
+    uint64_t age = UINT64_MAX;
+
+    for (size_t i = 0; i < m->count; i++) {
+        if (m->parts[i].chosen && stage_age(m->parts[i].stage) < age) {
+            oldest = m->parts[i].stage;
+            age = stage_age(oldest);
+        }
     }
-    return code;
+    return oldest != NULL && stage_sort(oldest, NULL) == 0;
+}
+
+int multipart_open(struct multipart *m, struct intake_put **put,
+                   struct err *err)
+{
+    if (m->sorting && sort_some(m)) {
+        return 0;
+    }
+    m->what.has_room = reserve(m);
+    /* Sorting writes all parts once more, so it is the last resort. */
+    if (!m->what.has_room && !m->sorting && m->lead > SORTED_LEAD &&
+        spool_fit(intake_spool(m->in), m->what.size, m->what.class_id, true) !=
+            SPOOL_FITS) {
+        m->sorting = true;
+        return 0;
+    }
+    return intake_put_open(m->in, &m->what, put, err);
 }
 
 int multipart_next(struct multipart *m, struct buf *out, bool *more,

@@ -34,12 +34,15 @@ int multipart_stage(struct multipart *m, uint64_t size, struct stage **out,
 void multipart_add(struct multipart *m, unsigned number, struct stage *stage,
                    uint64_t size, const uint8_t md5[PRIM_MD5]);
 
-/* Chooses the parts by the XML of a CompleteMultipartUpload, and opens the put
- * of the object. ERR_BAD_INPUT, ERR_BAD_PART, ERR_PART_ORDER, and the errors of
- * intake_put_open; the upload can be completed again after any of them. */
+/* Chooses the parts by the XML of a CompleteMultipartUpload. ERR_BAD_INPUT,
+ * ERR_BAD_PART, ERR_PART_ORDER. */
 int multipart_complete(struct multipart *m, const char *xml,
-                       struct intake_put **put, char etag[MULTIPART_ETAG_MAX],
-                       struct err *err);
+                       char etag[MULTIPART_ETAG_MAX], struct err *err);
+/* Call this afterwards, until it has opened the put of the object. Meanwhile it
+ * makes room, a little at a time. It fails as intake_put_open does. The upload
+ * can be completed again after an error of either function. */
+int multipart_open(struct multipart *m, struct intake_put **put,
+                   struct err *err);
 /* Appends the next run of the chosen parts; *@more is false with the last. */
 int multipart_next(struct multipart *m, struct buf *out, bool *more,
                    struct err *err);

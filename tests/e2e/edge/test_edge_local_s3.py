@@ -224,6 +224,22 @@ def test_an_upload_is_completed_in_the_room_of_its_parts(make_agent, readings):
     assert a.command("verify").stdout == f"{1 + readings * len(parts)} objects, 0 damaged\n"
 
 
+def test_parts_that_came_at_once_are_completed_in_their_room(make_agent):
+    a = make_agent("--local-read", "--max-bytes", "16MiB")
+    u, parts = Upload(a, "k"), [(n, util.blob(5 * MIB, n)) for n in (1, 2)]
+    senders = [edge_agent.Unix(os.path.join(a.data, "socket")) for _ in parts]
+    for sender, (number, body) in zip(senders, parts):
+        sender.request("PUT", f"{u.path}&partNumber={number}", None, {"Content-Length": str(len(body))})
+    for at in range(0, 5 * MIB, MIB // 4):
+        for sender, (_, body) in zip(senders, parts):
+            sender.send(body[at:at + MIB // 4])
+    for sender in senders:
+        assert sender.getresponse().status == 200
+        sender.close()
+    assert u.complete(parts).endswith("-2")
+    assert a.ask("GET", "/bucket/k")[1] == parts[0][1] + parts[1][1]
+
+
 def test_a_completion_without_room_can_be_repeated(make_agent):
     a = make_agent("--max-bytes", "4MiB")
     u, other, body = Upload(a, "k"), Upload(a, "other"), bytes(7 * MIB // 4)
