@@ -1,6 +1,7 @@
 #include "cluster/survey.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -10,14 +11,17 @@
 #include "base/threads/latch.h"
 #include "base/wire.h"
 #include "cluster/cluster_internal.h"
+#include "object/lost.h"
 #include "object/repair/object_mend.h"
 
 /* A poll is repeated soon, so it need not wait long. */
 #define POLL_WAIT_MS 1000
 /* With this pause between polls, no server gets more than 50 a second. */
 #define POLL_MS_PER_SERVER 20
+/* An older poll says nothing, because the job that polls is paused or busy. */
+#define POLL_VALID_MS 1000
 
-enum question { POLL, BEGIN, REPORT };
+enum question { POLL, BEGIN, REPORT, LOSSES };
 
 enum report_flag { UNCHECKED = 1, PAUSED = 2, CUT_OFF = 4 };
 
@@ -30,6 +34,9 @@ struct surveyor {
     uint64_t poll_at_ms;
     void (*on_demand)(void *arg); /* guarded by the cluster's mutex */
     void *on_demand_arg;
+    /* When the last round that showed no lost chunk began, and when the last
+     * one that showed any ended. Rounds overlap, so one flag would not do. */
+    atomic_uint_least64_t no_loss_ms, loss_ms;
     atomic_uint_least64_t surveys; /* that have begun */
     pthread_mutex_t mutex;         /* is held during a survey; guards @last */
     struct survey last;
@@ -55,8 +62,10 @@ void cluster_surveyor_free(struct surveyor *v)
 struct answer {
     uint64_t token;
     uint32_t epoch;
-    uint64_t checked_view; /* this and the report only for REPORT */
-    struct object_report report;
+    uint64_t checked_view;       /* this and the report only for REPORT */
+    struct object_report report; /* chunks_lost for every question */
+    struct lost_chunk *lost;     /* only for LOSSES */
+    size_t lost_count;
 };
 
 static uint64_t own_token(struct cluster *c, struct object_store *objects)
@@ -90,6 +99,11 @@ static void answer_here(struct cluster *c, enum question q, uint32_t epoch,
                         .report.unchecked = true};
     if (objects != NULL && q == REPORT) {
         object_mend_report(objects, &a->report);
+    } else if (objects != NULL) {
+        a->report.chunks_lost = object_lost_count(objects);
+    }
+    if (objects != NULL && q == LOSSES) {
+        a->lost = object_lost_list(objects, &a->lost_count);
     }
     a->token = own_token(c, objects);
     if (objects != NULL && q == BEGIN) {
@@ -101,7 +115,7 @@ static void answer_here(struct cluster *c, enum question q, uint32_t epoch,
     if (objects != NULL) {
         cluster_objects_give(c);
     }
-    if (q != POLL) {
+    if (q == BEGIN || q == REPORT) {
         demand_check(c);
     }
 }
@@ -118,8 +132,36 @@ static void encode_answer(const struct answer *a, struct buf *out)
     put_u64(out, a->report.chunks_lost);
 }
 
+static void encode_losses(const struct answer *a, struct buf *out)
+{
+    put_u32(out, (uint32_t)a->lost_count);
+    for (size_t i = 0; i < a->lost_count; i++) {
+        put_u64(out, a->lost[i].hi);
+        put_u64(out, a->lost[i].lo);
+        put_u8(out, a->lost[i].is_unsolved);
+    }
+}
+
+static bool decode_losses(struct wire_reader *in, struct answer *a)
+{
+    uint32_t count = get_u32(in);
+
+    if (!wire_ok(in) || count > LOST_MAX) {
+        return false;
+    }
+    a->lost = mem_calloc(count + 1, sizeof *a->lost);
+    for (uint32_t i = 0; i < count; i++) {
+        a->lost[i].hi = get_u64(in);
+        a->lost[i].lo = get_u64(in);
+        a->lost[i].is_unsolved = get_u8(in) != 0;
+    }
+    a->lost_count = wire_ok(in) ? count : 0;
+    return wire_ok(in);
+}
+
 /* A later release may append more. */
-static bool decode_answer(const struct buf *head, struct answer *a)
+static bool decode_answer(const struct buf *head, enum question q,
+                          struct answer *a)
 {
     struct wire_reader in;
     uint8_t flags;
@@ -134,7 +176,7 @@ static bool decode_answer(const struct buf *head, struct answer *a)
     a->report.cut_off = (flags & CUT_OFF) != 0;
     a->report.chunks_queued = get_u64(&in);
     a->report.chunks_lost = get_u64(&in);
-    return wire_ok(&in);
+    return q == LOSSES ? decode_losses(&in, a) : wire_ok(&in);
 }
 
 void cluster_answer_survey(struct cluster *c, struct net_request *r)
@@ -149,9 +191,13 @@ void cluster_answer_survey(struct cluster *c, struct net_request *r)
     wire_init(&in, r->head, r->head_len);
     q = get_u8(&in);
     epoch = get_u32(&in);
-    if (wire_ok(&in) && q <= REPORT) {
+    if (wire_ok(&in) && q <= LOSSES) {
         answer_here(c, (enum question)q, epoch, &a);
         encode_answer(&a, &reply);
+        if (q == LOSSES) {
+            encode_losses(&a, &reply);
+        }
+        free(a.lost);
     } else {
         rc = ERR_BAD_INPUT;
     }
@@ -171,6 +217,7 @@ enum outcome {
 
 struct asked {
     uint32_t server;
+    enum question question;
     enum outcome outcome;
     struct answer answer;
     struct net_call call;
@@ -188,7 +235,8 @@ static void on_answer(struct net_call *call)
 {
     struct asked *s = LIST_OF(call, struct asked, call);
 
-    if (call->status == 0 && decode_answer(&call->reply_head, &s->answer)) {
+    if (call->status == 0 &&
+        decode_answer(&call->reply_head, s->question, &s->answer)) {
         s->outcome = ANSWERED;
     } else {
         s->outcome = call->status == ERR_UNSUPPORTED ? OLDER : FAILED;
@@ -215,17 +263,30 @@ static void list_servers(struct cluster *c, struct round *out)
     meta_registry_free(&r);
 }
 
-/* Asks all servers at once. This one answers first, so the others doubt their
- * puts after every event that its token covers. Free @out->servers. */
+static void note_losses(struct surveyor *v, const struct round *r,
+                        uint64_t began_ms)
+{
+    for (const struct asked *s = r->servers; s < r->servers + r->count; s++) {
+        if (s->outcome == ANSWERED && s->answer.report.chunks_lost > 0) {
+            atomic_store(&v->loss_ms, clock_mono_ms());
+            return;
+        }
+    }
+    atomic_store(&v->no_loss_ms, began_ms);
+}
+
+/* Asks all servers at once. This one lists no losses here. It answers first, so
+ * the others doubt their puts after every event that its token covers. Free
+ * @out->servers. */
 static void ask_all(struct cluster *c, enum question q, struct round *out)
 {
     struct buf question = {0};
     struct answer own;
     struct latch latch;
-    uint64_t calls = 0;
+    uint64_t calls = 0, began_ms = clock_mono_ms();
 
     list_servers(c, out);
-    answer_here(c, q, out->epoch, &own);
+    answer_here(c, q == LOSSES ? POLL : q, out->epoch, &own);
     put_u8(&question, (uint8_t)q);
     put_u32(&question, out->epoch);
     latch_init(&latch);
@@ -234,6 +295,7 @@ static void ask_all(struct cluster *c, enum question q, struct round *out)
             s->outcome = ANSWERED;
             s->answer = own;
         } else if (cluster_reaches(c, s->server)) {
+            s->question = q;
             s->latch = &latch;
             s->call = (struct net_call){
                 .service = NET_CLUSTER,
@@ -251,6 +313,7 @@ static void ask_all(struct cluster *c, enum question q, struct round *out)
     }
     latch_close(&latch);
     buf_free(&question);
+    note_losses(c->surveyor, out, began_ms);
 }
 
 /* A server counts as silent if its layout is older than @epoch, because it may
@@ -387,4 +450,37 @@ void cluster_survey(struct cluster *c, struct object_store *objects,
     }
     *out = c->surveyor->last;
     pthread_mutex_unlock(&c->surveyor->mutex);
+}
+
+/* ---- losses ---- */
+
+static bool polls_show_no_loss(const struct surveyor *v)
+{
+    uint64_t no_loss_ms = atomic_load(&v->no_loss_ms);
+
+    return no_loss_ms > atomic_load(&v->loss_ms) &&
+           clock_mono_ms() < no_loss_ms + POLL_VALID_MS;
+}
+
+struct lost_chunk *cluster_losses(struct cluster *c,
+                                  struct object_store *objects, size_t *count)
+{
+    struct lost_chunk *all = object_lost_list(objects, count);
+    struct round r;
+
+    if (c == NULL || polls_show_no_loss(c->surveyor)) {
+        return all;
+    }
+    ask_all(c, LOSSES, &r);
+    for (struct asked *s = r.servers; s < r.servers + r.count; s++) {
+        const struct answer *a = &s->answer;
+        if (a->lost_count > 0) {
+            all = mem_realloc(all, (*count + a->lost_count) * sizeof *all);
+            memcpy(all + *count, a->lost, a->lost_count * sizeof *all);
+            *count += a->lost_count;
+        }
+        free(a->lost);
+    }
+    free(r.servers);
+    return all;
 }

@@ -16,30 +16,36 @@
  *
  * Its request belongs to service 5:
  *
- *   19 SURVEY: u8 question (0 poll, 1 a check begins, 2 report), u32 epoch of
- *      the newest layout that the asker knows; reply: u64 token, u32 epoch of
- *      the layout in use, u64 view of the last finished check, u8 flags (1
- *      unchecked, 2 the mender is paused, 4 a drive with slots cannot be used),
- *      u64 chunks queued for repair, u64 chunks that cannot be read; more may
- *      follow
+ *   19 SURVEY: u8 question (0 poll, 1 a check begins, 2 report, 3 losses), u32
+ *      epoch of the newest layout that the asker knows; reply: u64 token, u32
+ *      epoch of the layout in use, u64 view of the last finished check, u8
+ *      flags (1 unchecked, 2 the mender is paused, 4 a drive with slots cannot
+ *      be used), u64 chunks queued for repair, u64 chunks that cannot be read;
+ *      for question 3 then u32 count, and for each of those chunks u64 hi, u64
+ *      lo, and u8 1 if it is unsolved (object/lost.h); more may follow
  *
- * The flags and the counts are valid only in a report. Each server polls the
- * others twice a second, and less often if there are more than 25. Before a
- * check, a server sends question 1, and each put that is open on the receiver
- * then checks its own shards when it ends. /-/status, /-/health and /-/metrics
- * send question 2.
+ * The flags and the count of queued chunks are valid only in a report. Each
+ * server polls the others twice a second, and less often if there are more
+ * than 25. Before a check, a server sends question 1, and each put that is open
+ * on the receiver then checks its own shards when it ends. /-/status, /-/health
+ * and /-/metrics send question 2. The completion of a multipart upload sends
+ * question 3, unless the latest polls have shown that no server knows of a
+ * loss.
  *
- * Threads: any thread may call cluster_survey. Only the thread that runs the
- * checks may call the other functions. Calls wait for at most SURVEY_WAIT_MS
- * for other servers. @c may be NULL, on a server without a cluster.
+ * Threads: any thread may call cluster_survey and cluster_losses. Only the
+ * thread that runs the checks may call the other functions. Calls wait for at
+ * most SURVEY_WAIT_MS for other servers. @c may be NULL, on a server without a
+ * cluster.
  */
 #ifndef GODWIT_CLUSTER_SURVEY_H
 #define GODWIT_CLUSTER_SURVEY_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct cluster;
+struct lost_chunk;
 struct object_store;
 
 #define SURVEY_WAIT_MS 3000
@@ -64,6 +70,12 @@ struct survey {
  * server's object store. */
 void cluster_survey(struct cluster *c, struct object_store *objects,
                     struct survey *out);
+
+/* Returns the chunks that any server has found lost, once for each such server.
+ * It may lack what another server has found since the last poll, and what only
+ * a silent one knows. The caller frees the array. */
+struct lost_chunk *cluster_losses(struct cluster *c,
+                                  struct object_store *objects, size_t *count);
 
 /* Returns true if the view has changed since the last check began. */
 bool cluster_check_is_outdated(struct cluster *c);

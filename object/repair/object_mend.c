@@ -254,7 +254,8 @@ void object_owed_look(struct object_store *s, struct object_owed *out)
 
 /* ---- unsolved chunks ---- */
 
-struct lost_chunk *object_unsolved_list(struct object_store *s, size_t *count)
+static struct lost_chunk *list_lost(struct object_store *s, bool only_unsolved,
+                                    size_t *count)
 {
     struct lost_chunk *all;
 
@@ -262,13 +263,33 @@ struct lost_chunk *object_unsolved_list(struct object_store *s, size_t *count)
     pthread_mutex_lock(&s->mutex);
     all = mem_calloc(s->lost.count + 1, sizeof *all);
     for (unsigned i = 0; i < s->lost.count; i++) {
-        if (s->lost.chunks[i].is_unsolved) {
+        if (s->lost.chunks[i].is_unsolved || !only_unsolved) {
             all[(*count)++] = s->lost.chunks[i];
         }
     }
     pthread_mutex_unlock(&s->mutex);
     qsort(all, *count, sizeof *all, lost_chunk_order);
     return all;
+}
+
+struct lost_chunk *object_lost_list(struct object_store *s, size_t *count)
+{
+    return list_lost(s, false, count);
+}
+
+struct lost_chunk *object_unsolved_list(struct object_store *s, size_t *count)
+{
+    return list_lost(s, true, count);
+}
+
+size_t object_lost_count(struct object_store *s)
+{
+    size_t count;
+
+    pthread_mutex_lock(&s->mutex);
+    count = s->lost.count;
+    pthread_mutex_unlock(&s->mutex);
+    return count;
 }
 
 void object_unsolved_add(struct object_store *s, uint64_t hi, uint64_t lo)

@@ -84,9 +84,11 @@ void object_mend(struct object_store *s, const void *manifest, size_t len,
 bool object_mend_urgent(struct object_store *s, const void *manifest,
                         size_t len, bool (*go_on)(void *arg), void *arg);
 
-/* Returns the unsolved chunks in the order of their ids. The caller frees the
- * array. Any thread may call this function. */
+/* These return the lost chunks, or only the unsolved ones, in the order of
+ * their ids. The caller frees the array. Any thread may call them. */
+struct lost_chunk *object_lost_list(struct object_store *s, size_t *count);
 struct lost_chunk *object_unsolved_list(struct object_store *s, size_t *count);
+size_t object_lost_count(struct object_store *s);
 /* Counts a chunk as lost that was unsolved before this server started. */
 void object_unsolved_add(struct object_store *s, uint64_t hi, uint64_t lo);
 

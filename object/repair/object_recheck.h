@@ -18,10 +18,10 @@ struct object_store;
 
 /* Returns the time of day, in ms, when this server last had a reason to doubt
  * that drives have their shards: a start, the return or replacement of any
- * server's drive, a move of slots, or an unsolved chunk (object/lost.h). Runs
- * that were opened later need no check. It is the job "mender" that notices
- * most of those reasons, so the result is UINT64_MAX while that job is paused
- * or stuck. */
+ * server's drive, or a move of slots. Runs that were opened later need no
+ * check, unless a chunk of theirs is lost (object/lost.h). It is the job
+ * "mender" that notices most of those reasons, so the result is UINT64_MAX
+ * while that job is paused or stuck. */
 uint64_t object_doubted_ms(const struct object_store *s);
 /* Returns true if the open run @m may have outlasted a change of drives that
  * the mender has not noticed. */

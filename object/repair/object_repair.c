@@ -620,8 +620,6 @@ static void note_loss(struct object_store *s, const struct repair *r,
 
     if (r->lost && got->is_undecided) {
         lost_set_unsolved(&s->lost, hi, lo);
-        /* The chunk may belong to a part of an unfinished upload. */
-        atomic_store(&s->doubted_ms, clock_real_ms());
     } else if (r->forgotten || is_solved ||
                !lost_is_unsolved(&s->lost, hi, lo)) {
         lost_set(&s->lost, hi, lo, r->lost);

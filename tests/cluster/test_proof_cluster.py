@@ -10,10 +10,11 @@ import pytest
 from rig.cluster.cluster import Cluster, persist
 from rig.jobs import run_job
 from rig.releases.release import V0_7
+from rig.s3.multipart_calls import complete, create
 from rig.server import run_godwit
 from rig.storage.proofs import proof, put_all, with_packed_tables, zeroed_shards
 from rig.storage.records import flip_before_the_drive, records
-from rig.util import MIB, eventually
+from rig.util import MIB, blob, eventually
 
 
 def drives_of(*members):
@@ -54,6 +55,28 @@ def test_a_pass_mends_a_shard_of_another_server_and_outlasts_its_leader():
         leader.start()
         eventually(lambda: all(began_ms <= proof(m)["proved_ms"] < stopped_ms for m in c.members), timeout=60)
         assert sum(m.log(1000).count("wrong bytes") for m in c.members) == 2
+
+
+def test_no_server_completes_an_upload_whose_part_another_has_found_lost():
+    def begin(key):
+        upload = create(c.raw(0), "bkt", key)
+        part = c.raw(0).request("PUT", "bkt", key, {"uploadId": upload, "partNumber": "1"}, body=blob(MIB))
+        return "bkt", key, upload, [(1, part.headers["etag"])]
+
+    with Cluster(3, flags=["--ec", "4+2", "--scrub-interval", "0"]) as c:
+        assert c.raw(0).request("PUT", "bkt").status == 200
+        lost = begin("lost")
+        eventually(lambda: sum(len(records_of(m)) for m in c.members) == 6)
+        for m in c.members:
+            record = records_of(m)[0]
+            flip_before_the_drive(record, record.slot)
+        whole = begin("whole")
+        run_job(c.leader(), "prover")
+        for m in c.members:
+            eventually(lambda m=m: m.status()["redundancy"]["chunks_lost"] == 1)
+            refused = complete(m.raw(), *lost)
+            assert refused.code == "InvalidPart" and b"upload it again" in refused.body, refused
+        assert complete(c.raw(1), *whole).status == 200
 
 
 @pytest.mark.skipif(bool(V0_7.why_not()), reason=V0_7.why_not() or "")

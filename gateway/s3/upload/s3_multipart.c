@@ -345,6 +345,7 @@ static uint64_t part_min(const struct request *r)
 static void completion_free(struct completion *c)
 {
     free(c->minio_id);
+    part_check_end(&c->shards);
     meta_upload_free(&c->upload);
     xml_complete_free(&c->wanted);
     s3_compose_close(&c->object);
