@@ -1,4 +1,4 @@
-/* Multipart uploads: create, list parts, complete, abort.
+/* Multipart uploads: create, complete, abort.
  *
  * Completion reads the parts from the catalogue page by page and merges them
  * with the client's list in one pass: linear in the parts. The object's ETag
@@ -10,7 +10,7 @@
  * upload is gone: when the object has the very ETag that the list makes, and
  * was made by that upload, the answer is given again.
  *
- * Source: AWS S3 API Reference, CreateMultipartUpload, ListParts,
+ * Source: AWS S3 API Reference, CreateMultipartUpload,
  * CompleteMultipartUpload, AbortMultipartUpload; "Checking object integrity for
  * multipart uploads".
  */
@@ -206,113 +206,6 @@ out:
     sse_free(sse);
     s3_more_free(&more);
     buf_free(&attrs);
-}
-
-/* ---- ListParts ---- */
-
-static void parts_free(struct meta_part *parts, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        meta_part_free(&parts[i]);
-    }
-    free(parts);
-}
-
-static void show_part(struct buf *b, const struct meta_part *p)
-{
-    enum digest_kind kind;
-    const char *value;
-
-    xml_open(b, "Part");
-    xml_u64(b, "PartNumber", p->number);
-    xml_time(b, "LastModified", p->modified_ms);
-    xml_etag(b, "ETag", p->etag);
-    xml_u64(b, "Size", p->size_bytes);
-    if (sse_part_check(p->check, &kind, &value)) {
-        xml_checksum(b, kind, value);
-    }
-    xml_close(b, "Part");
-}
-
-static void show_key(struct request *r, struct buf *b, bool encode)
-{
-    struct buf encoded = {0};
-
-    if (!encode) {
-        xml_text(b, "Key", r->key);
-        return;
-    }
-    text_uri_encode(&encoded, r->key, strlen(r->key), true);
-    xml_text(b, "EncodingType", "url");
-    xml_text(b, "Key", (const char *)encoded.data);
-    buf_free(&encoded);
-}
-
-static void show_parts(struct request *r, const struct meta_upload *u,
-                       bool encode, uint64_t after, uint64_t max,
-                       const struct meta_part *parts, size_t count,
-                       bool truncated)
-{
-    struct buf *b = reply_xml(r, 200, "ListPartsResult");
-    char owner[ACL_NAME_MAX + 1];
-    char hex[2 * META_UPLOAD_ID + 1];
-    char *algorithm = s3_attrs_get(u->attrs, u->attrs_len, ALGORITHM);
-    char *type = s3_attrs_get(u->attrs, u->attrs_len, TYPE);
-
-    xml_text(b, "Bucket", r->bucket);
-    show_key(r, b, encode);
-    xml_text(b, "UploadId", text_hex(u->id, META_UPLOAD_ID, hex));
-    s3_grants_owner(r, u->attrs, u->attrs_len, owner);
-    xml_owner(b, "Initiator", owner, s3_hidden_root(r));
-    xml_owner(b, "Owner", owner, s3_hidden_root(r));
-    s3_attrs_show_class(u->attrs, u->attrs_len, b);
-    s3_expiry_reply_upload(r, u->created_ms);
-    xml_u64(b, "PartNumberMarker", after);
-    xml_u64(b, "NextPartNumberMarker",
-            count > 0 ? parts[count - 1].number : after);
-    xml_u64(b, "MaxParts", max);
-    xml_bool(b, "IsTruncated", truncated);
-    if (algorithm != NULL && type != NULL) {
-        xml_text(b, "ChecksumAlgorithm", algorithm);
-        xml_text(b, "ChecksumType", type);
-    }
-    for (size_t i = 0; i < count; i++) {
-        show_part(b, &parts[i]);
-    }
-    xml_close(b, "ListPartsResult");
-    free(algorithm);
-    free(type);
-}
-
-void s3_list_parts(struct request *r)
-{
-    struct meta_upload u = {.key = NULL};
-    struct meta_part *parts = NULL;
-    struct err err = {{0}};
-    uint8_t id[META_UPLOAD_ID];
-    uint64_t max, after;
-    size_t count = 0;
-    size_t shown;
-    bool encode;
-    int rc;
-
-    if (!request_upload_id(r, id) || !request_url_encoding(r, &encode) ||
-        !request_param_u64(r, "max-parts", PAGE_MAX, 0, INT32_MAX, &max) ||
-        !request_param_u64(r, "part-number-marker", 0, 0, INT32_MAX, &after)) {
-        return;
-    }
-    max = max < PAGE_MAX ? max : PAGE_MAX;
-    rc = meta_upload_get(r->store->meta, r->bucket, r->key, id, &u, &err);
-    if (rc == 0 && max > 0) { /* one more tells whether there are more */
-        rc = meta_upload_parts(r->store->meta, id, (uint32_t)after,
-                               (size_t)max + 1, false, &parts, &count, &err);
-    }
-    if (request_ok(r, rc, &err)) {
-        shown = count < max ? count : (size_t)max;
-        show_parts(r, &u, encode, after, max, parts, shown, count > shown);
-        parts_free(parts, count);
-    }
-    meta_upload_free(&u);
 }
 
 /* ---- CompleteMultipartUpload ---- */
@@ -566,6 +459,14 @@ static void reply_failed(struct completion *c, int rc, const struct err *err)
                !s3_replica_reply_known(c->request, rc)) {
         reply_err(c->request, rc, err);
     }
+}
+
+static void parts_free(struct meta_part *parts, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        meta_part_free(&parts[i]);
+    }
+    free(parts);
 }
 
 /* Walk the upload's parts beside the wanted ones. False: a reply was made. */
