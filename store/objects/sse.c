@@ -36,6 +36,8 @@
 #define CLIENT_WRAPPED (AEAD_NONCE + AEAD_KEY + AEAD_TAG)
 #define WRAPPED_MAX MASTER_WRAPPED
 #define PART_INFO "godwit part key 1"
+#define HIDDEN_INFO "godwit hidden part 1"
+#define HIDDEN_MARK ':'
 #define SALT S3_ATTRS_HIDDEN "salt:"
 #define SALT_TEXT (sizeof SALT - 1 + (size_t)2 * SSE_SALT + 1)
 
@@ -52,6 +54,7 @@ struct sse {
     struct envelope envelope;
     uint8_t key[AEAD_KEY]; /* what seals: the data key, or a part's */
     bool is_part;
+    bool is_hidden;
     bool is_sealed; /* the bytes arrive encrypted */
     uint8_t salt[SSE_SALT];
     struct aead_stream *stream;
@@ -284,6 +287,14 @@ static void start_stream(struct sse *s)
     s->stream = aead_stream_new(s->key, prefix);
 }
 
+static void start_part(struct sse *s, const uint8_t key[AEAD_KEY])
+{
+    s->is_part = true;
+    rng_bytes(s->salt, sizeof s->salt);
+    derive_part(key, s->salt, s->key);
+    start_stream(s);
+}
+
 int sse_make(struct store *store, const struct sse_how *how, bool wait,
              const uint8_t *key, struct sse **out, struct err *err)
 {
@@ -324,10 +335,7 @@ int sse_make_part(struct store *store, const void *attrs, size_t len,
     if (s->envelope.how.kind != SSE_NONE) {
         rc = unwrap(store, &s->envelope, client, wait, key, err);
         if (rc == 0) {
-            s->is_part = true;
-            rng_bytes(s->salt, sizeof s->salt);
-            derive_part(key, s->salt, s->key);
-            start_stream(s);
+            start_part(s, key);
             *out = s;
             s = NULL;
         }
@@ -381,12 +389,81 @@ void sse_etag(const struct sse *s, const uint8_t md5[16], char etag[33])
 {
     uint8_t mac[32];
 
-    if (s->envelope.how.kind == SSE_S3) { /* clients compare */
+    if (s->envelope.how.kind == SSE_S3 || s->is_hidden) { /* clients compare */
         text_hex(md5, 16, etag);
         return;
     }
     hmac_sha256(s->key, sizeof s->key, md5, 16, mac);
     text_hex(mac, 16, etag);
+}
+
+/* ---- hidden parts ---- */
+
+int sse_make_hidden(struct store *store, bool wait, struct sse **out,
+                    struct err *err)
+{
+    uint8_t key[AEAD_KEY];
+    uint32_t number = 0;
+    struct sse *s;
+    int rc =
+        master_keys_derive_own(store, &number, wait, HIDDEN_INFO, key, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    s = mem_alloc(sizeof *s);
+    s->envelope.number = number;
+    s->is_hidden = true;
+    start_part(s, key);
+    mem_wipe(key, sizeof key);
+    *out = s;
+    return 0;
+}
+
+const char *sse_stored_etag(const struct sse *s, const char *etag,
+                            char out[META_ETAG_MAX + 1])
+{
+    if (s != NULL && s->is_hidden) {
+        snprintf(out, META_ETAG_MAX + 1, "%s%c%u", etag, HIDDEN_MARK,
+                 s->envelope.number);
+    } else {
+        snprintf(out, META_ETAG_MAX + 1, "%s", etag);
+    }
+    return out;
+}
+
+const char *sse_shown_etag(const char *stored, char out[META_ETAG_MAX + 1])
+{
+    snprintf(out, META_ETAG_MAX + 1, "%s", stored);
+    *strchrnul(out, HIDDEN_MARK) = '\0';
+    return out;
+}
+
+bool sse_is_hidden(const char *stored_etag)
+{
+    return strchr(stored_etag, HIDDEN_MARK) != NULL;
+}
+
+int sse_hidden_key(struct store *store, const char *stored_etag,
+                   const char *check, uint8_t out[AEAD_KEY], struct err *err)
+{
+    const char *mark = strchr(stored_etag, HIDDEN_MARK);
+    uint8_t key[AEAD_KEY];
+    uint64_t value;
+    uint32_t number;
+    int rc;
+
+    CHECK(mark != NULL);
+    if (!text_u64(mark + 1, &value) || value == 0 || value > UINT32_MAX) {
+        return err_set(err, ERR_CORRUPT, "its ETag names no master key");
+    }
+    number = (uint32_t)value;
+    rc = master_keys_derive_own(store, &number, true, HIDDEN_INFO, key, err);
+    if (rc == 0 && !sse_part_key(key, check, out)) {
+        rc = err_set(err, ERR_CORRUPT, "its salt is missing");
+    }
+    mem_wipe(key, sizeof key);
+    return rc;
 }
 
 /* ---- bytes that another store has encrypted ---- */

@@ -17,6 +17,12 @@
  * in front of the part's checksum:
  * "godwit-salt:<32 hex digits>;x-amz-checksum-...".
  *
+ * A *hidden* part belongs to an upload without encryption, and is encrypted
+ * only until that is completed (gateway/s3/sealed/hidden_part.h). In place of a
+ * data key it has the key that a version of the master key "s3" gives for the
+ * info "godwit hidden part 1". The catalogue appends ":" and that version's
+ * number to the part's ETag.
+ *
  * The object's attributes (s3_attrs.h) record the encryption. Clients never see
  * those that begin with "godwit-". For SSE-S3 and SSE-KMS the attributes are:
  *
@@ -145,6 +151,24 @@ void sse_attrs(const struct sse *s, struct buf *attrs);
  * the salt that was used to derive the part's encryption key. If @s is NULL,
  * the result is a plain copy of @check. The caller frees the result. */
 char *sse_salted(const struct sse *s, const char *check);
+
+/* ---- hidden parts ---- */
+
+/* Prepares to encrypt a hidden part. Its kind is SSE_NONE, because the client
+ * knows nothing of it. It works while the master key is disabled. */
+int sse_make_hidden(struct store *store, bool wait, struct sse **out,
+                    struct err *err);
+/* Writes a part's @etag to @out as the catalogue stores it, and returns @out.
+ * @s may be NULL. */
+const char *sse_stored_etag(const struct sse *s, const char *etag,
+                            char out[META_ETAG_MAX + 1]);
+/* Does the opposite: it gives the ETag that clients know. */
+const char *sse_shown_etag(const char *stored, char out[META_ETAG_MAX + 1]);
+bool sse_is_hidden(const char *stored_etag);
+/* Derives the key of a hidden part from its stored ETag and checksum. The call
+ * may block. */
+int sse_hidden_key(struct store *store, const char *stored_etag,
+                   const char *check, uint8_t out[AEAD_KEY], struct err *err);
 
 /* ---- bytes that another store has encrypted with SSE-C ---- */
 

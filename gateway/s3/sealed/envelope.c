@@ -69,6 +69,16 @@ bool envelope_is_refused(const struct access_bucket *bucket, const char *key,
     return refused;
 }
 
+bool envelope_is_refused_now(const struct request *r, const struct buf *attr)
+{
+    struct access_bucket *b = NULL;
+    bool refused = access_bucket(r->store, r->bucket, &b, NULL) != 0 ||
+                   envelope_is_refused(b, r->key, attr);
+
+    access_bucket_free(b);
+    return refused;
+}
+
 /* Appends the attr that the first bytes of @o give, if they can be read. */
 static void read_attr(struct store *store, const struct meta_object *o,
                       const uint8_t *key, struct buf *attrs)
@@ -103,6 +113,18 @@ void envelope_of_copy(struct request *r, const struct meta_object *source,
     free(known);
 }
 
+bool envelope_refuses_copy(struct request *r, const struct meta_object *source,
+                           const uint8_t *key)
+{
+    struct buf attr = {0};
+    bool refused;
+
+    envelope_of_copy(r, source, key, &attr);
+    refused = envelope_is_refused(r->target, r->key, &attr);
+    buf_free(&attr);
+    return refused;
+}
+
 /* The key that opens the part; false: the client has it, or there is none. */
 static bool key_of(struct request *r, const struct meta_upload *u,
                    const struct meta_part *part, bool *sealed,
@@ -113,6 +135,11 @@ static bool key_of(struct request *r, const struct meta_upload *u,
     struct sse_how how;
     bool good;
 
+    if (sse_is_hidden(part->etag)) {
+        *sealed = true;
+        return sse_hidden_key(r->store, part->etag, part->check, key, &err) ==
+               0;
+    }
     sse_how_of(u->attrs, u->attrs_len, &how);
     *sealed = how.kind != SSE_NONE;
     if (how.kind == SSE_NONE || how.kind == SSE_C) {
@@ -131,6 +158,7 @@ void envelope_of_upload(struct request *r, const struct meta_upload *upload,
     struct meta_part *part = NULL;
     struct meta_object o = {.attrs = NULL};
     uint8_t key[AEAD_KEY];
+    char etag[META_ETAG_MAX + 1];
     bool sealed = false;
     size_t count = 0;
 
@@ -140,7 +168,7 @@ void envelope_of_upload(struct request *r, const struct meta_upload *upload,
         return;
     }
     if (count == 1 && part->number == first->number &&
-        strcmp(part->etag, first->etag) == 0 &&
+        strcmp(sse_shown_etag(part->etag, etag), first->etag) == 0 &&
         key_of(r, upload, part, &sealed, key)) {
         o.size_bytes = part->size_bytes;
         o.inline_bytes = part->inline_bytes;

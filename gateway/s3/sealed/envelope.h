@@ -35,5 +35,12 @@ void envelope_of_copy(struct request *r, const struct meta_object *source,
  * that again, but by then the bytes are on a disk. It does not wait. */
 bool envelope_is_refused(const struct access_bucket *bucket, const char *key,
                          const struct buf *attr);
+/* The same for the object of @r, by the rules that this server has now and not
+ * those of the request's beginning. It returns true if it cannot read them. */
+bool envelope_is_refused_now(const struct request *r, const struct buf *attr);
+/* Returns true if such a rule refuses @r a copy of @source; see
+ * envelope_of_copy. */
+bool envelope_refuses_copy(struct request *r, const struct meta_object *source,
+                           const uint8_t *key);
 
 #endif

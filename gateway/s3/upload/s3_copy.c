@@ -31,6 +31,7 @@
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/sealed/envelope.h"
+#include "gateway/s3/sealed/hidden_part.h"
 #include "gateway/s3/upload/s3_upload.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/classes/meta_away.h"
@@ -646,6 +647,10 @@ static bool rewrite_or_retry(struct object_copy *c)
     if (!judge_size(r, o->size_bytes) || !choose_kind(c, &m.kind)) {
         return false;
     }
+    if (envelope_refuses_copy(r, o, m.reader.key)) {
+        reply_err(r, ERR_POLICY, &err);
+        return false;
+    }
     rc = s3_move_bytes(&m, &err);
     if (rc == 0 && is_in_place(c) && is_outdated(c)) {
         rc = ERR_PRECONDITION;
@@ -755,10 +760,12 @@ static int propose_part(struct part_copy *c, struct err *err)
     const struct s3_move *m = &c->move;
     char *check = mem_printf("%s:%s", s3_checksum_header(m->kind), m->value);
     char *salted = sse_salted(c->sse, check);
+    char etag[META_ETAG_MAX + 1];
 
     COMMAND(&r->command, PART_PUT, .upload = c->upload,
             .number = (uint32_t)c->number,
-            .content = command_content(&m->content), .etag = bytes_of(m->etag),
+            .content = command_content(&m->content),
+            .etag = bytes_of(sse_stored_etag(c->sse, m->etag, etag)),
             .check = bytes_of(salted), .time_ms = r->time_ms);
     free(salted);
     free(check);
@@ -805,7 +812,6 @@ static bool parse_range(struct part_copy *c)
     }
     c->move.store = r->store;
     c->move.bucket = r->bucket;
-    c->move.sse = c->sse;
     c->move.reader = (struct store_get){.store = r->store,
                                         .object = &c->source.object,
                                         .offset = offset,
@@ -853,7 +859,8 @@ void s3_copy_part(struct request *r)
     if (parse_source(r, &c.source) && read_upload(&c) &&
         read_source(r, &c.source) && s3_sse_new(r, &c.sse) &&
         s3_sse_open_source(r, &c.source.object, &c.sealed, c.key) &&
-        parse_range(&c)) {
+        parse_range(&c) && hidden_part_prepare(r, &c.move.reader, &c.sse)) {
+        c.move.sse = c.sse;
         rc = s3_move_bytes(&c.move, &err);
         if (rc == 0) {
             rc = propose_part(&c, &err);

@@ -23,13 +23,14 @@
 
 static void show_part(struct buf *b, const struct meta_part *p)
 {
+    char etag[META_ETAG_MAX + 1];
     enum digest_kind kind;
     const char *value;
 
     xml_open(b, "Part");
     xml_u64(b, "PartNumber", p->number);
     xml_time(b, "LastModified", p->modified_ms);
-    xml_etag(b, "ETag", p->etag);
+    xml_etag(b, "ETag", sse_shown_etag(p->etag, etag));
     xml_u64(b, "Size", p->size_bytes);
     if (sse_part_check(p->check, &kind, &value)) {
         xml_checksum(b, kind, value);

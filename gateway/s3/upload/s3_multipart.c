@@ -42,6 +42,7 @@
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/sealed/edge_open.h"
 #include "gateway/s3/sealed/envelope.h"
+#include "gateway/s3/sealed/hidden_part.h"
 #include "gateway/s3/sealed/s3_reseal.h"
 #include "gateway/s3/upload/s3_compose.h"
 #include "meta/tables/devices/meta_device.h"
@@ -224,6 +225,7 @@ struct completion {
     char *minio_id;
     uint32_t realm; /* the zones that its parts must be in; 0: any */
     struct part_check shards;
+    size_t hidden_end; /* none of the wanted ones from here on is hidden */
 };
 
 /* A device's parts are as small as its memory requires, and a replica has those
@@ -286,9 +288,11 @@ static bool take_part(struct completion *c, const struct meta_part *p)
 {
     const char *check = c->wanted.checks[c->next];
     bool last = c->next == c->wanted.count - 1;
+    char etag[META_ETAG_MAX + 1];
     struct err lost;
 
-    if (strcmp(c->wanted.parts[c->next].etag, p->etag) != 0 ||
+    if (strcmp(c->wanted.parts[c->next].etag, sse_shown_etag(p->etag, etag)) !=
+            0 ||
         (check != NULL &&
          (p->check == NULL || strcmp(check, sse_unsalted(p->check)) != 0))) {
         return refuse_part(c, S3_InvalidPart);
@@ -310,10 +314,11 @@ static bool take_part(struct completion *c, const struct meta_part *p)
                             "part %u: %s: upload it again", p->number,
                             lost.text);
     }
-    if (!s3_compose_add(&c->object, p->etag, p->check, p->size_bytes)) {
+    if (!s3_compose_add(&c->object, etag, p->check, p->size_bytes)) {
         return refuse_part(c, S3_InvalidPart);
     }
     c->next++;
+    c->hidden_end = sse_is_hidden(p->etag) ? c->next : c->hidden_end;
     return true;
 }
 
@@ -685,6 +690,19 @@ static void propose_object(struct completion *c,
     buf_free(&attrs);
 }
 
+/* Returns false if a reply was made. */
+static bool reveal_parts(struct completion *c)
+{
+    struct err err = {{0}};
+    int rc = hidden_parts_reveal(c->request, &c->upload, &c->wanted,
+                                 c->hidden_end, &err);
+
+    if (rc != 0) {
+        reply_failed(c, rc, &err);
+    }
+    return rc == 0;
+}
+
 /* What a device sealed to the cluster is opened. False: it is not. */
 static bool propose_opened(struct completion *c,
                            const struct meta_condition *condition)
@@ -759,7 +777,7 @@ void s3_complete_upload(struct request *r)
                                    &condition);
         told_check(&c);
         if (merge(&c) && end_check(&c) && judge_claims(&c) &&
-            !propose_opened(&c, &condition)) {
+            reveal_parts(&c) && !propose_opened(&c, &condition)) {
             propose_object(&c, &condition);
         }
     }

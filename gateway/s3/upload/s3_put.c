@@ -229,7 +229,7 @@ void s3_put_part(struct request *r)
     uint8_t upload[META_UPLOAD_ID];
     uint64_t number;
     const char *header, *checksum;
-    char *check, *salted;
+    char *check, *salted, etag[META_ETAG_MAX + 1];
 
     if (!request_upload_id(r, upload) || !part_number(r, &number) ||
         (number == 1 && !edge_open_check_first_part(r))) {
@@ -240,10 +240,11 @@ void s3_put_part(struct request *r)
     check = checksum != NULL ? mem_printf("%s:%s", header, checksum)
                              : mem_strdup("");
     salted = sse_salted(s3_upload_sse(r->upload), check);
+    sse_stored_etag(s3_upload_sse(r->upload), s3_upload_etag(r->upload), etag);
     COMMAND(&r->command, PART_PUT, .upload = upload, .number = (uint32_t)number,
             .content = command_content(s3_upload_content(r->upload)),
-            .etag = bytes_of(s3_upload_etag(r->upload)),
-            .check = bytes_of(salted), .time_ms = r->time_ms);
+            .etag = bytes_of(etag), .check = bytes_of(salted),
+            .time_ms = r->time_ms);
     free(salted);
     free(check);
     request_propose(r, reply_stored);

@@ -19,6 +19,7 @@
 #include "gateway/s3/replicas/s3_replica.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/sealed/envelope.h"
+#include "gateway/s3/sealed/hidden_part.h"
 #include "gateway/s3/upload/s3_claims.h"
 #include "gateway/s3/upload/s3_room.h"
 #include "gateway/s3/upload/s3_snowball.h"
@@ -171,6 +172,8 @@ static bool hide_archive(struct s3_upload *u)
 static bool ask_catalogue(struct s3_upload *u)
 {
     return s3_sse_new(u->request, &u->sse) && hide_archive(u) &&
+           (u->request->op != S3_OP_UploadPart ||
+            hidden_part_prepare(u->request, NULL, &u->sse)) &&
            (!u->ask_room || s3_room_check(u->request, u->declared));
 }
 
@@ -371,7 +374,8 @@ static bool hand_over(struct s3_upload *u, struct workers *workers,
 }
 
 /* Only the first part begins as its object does, and its recipients are left to
- * the completion. The files of an archive are judged one by one. */
+ * the completion. Other parts are hidden meanwhile (hidden_part.h). The files
+ * of an archive are judged one by one. */
 static bool can_judge_sealing(const struct s3_upload *u)
 {
     const struct request *r = u->request;

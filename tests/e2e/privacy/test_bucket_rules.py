@@ -11,7 +11,7 @@ from email.utils import parsedate_to_datetime
 import jsonschema
 import pytest
 
-from rig.s3.multipart_calls import complete, create
+from rig.s3.multipart_calls import complete, create, multi_etag
 from rig.s3.policy_example import DOCS, example
 from rig.server import run_godwit
 from rig.storage.traces import files_holding
@@ -602,6 +602,53 @@ def test_a_plain_upload_is_refused_before_it_reaches_a_disk(make_server, bucket_
         assert (reply.headers["x-godwit-skipped"], reply.headers["etag"]) == ("1", etag(tar))
     assert not files_holding(server.data, [secret])
     assert server.raw().put(bucket, "other", secret).status == 200
+
+
+def send_part(raw, bucket, upload, number, body=b"", headers=()):
+    reply = raw.request("PUT", bucket, "sealed/k", {"uploadId": upload, "partNumber": str(number)}, headers, body)
+    assert reply.status == 200 and "x-amz-server-side-encryption" not in reply.headers, reply
+
+
+def test_plain_parts_and_copies_reach_no_disk(make_server, bucket_of, tmp_path):
+    server = make_server()
+    raw, bucket, secret = server.raw(), bucket_of(server), b"a secret in plain words"
+    demand_end_to_end(server, bucket, tmp_path)
+    text, source = secret * 10000, {"x-amz-copy-source": f"{bucket}/source"}
+    assert raw.put(bucket, "source", text, {"x-amz-server-side-encryption": "AES256"}).status == 200
+    upload = create(raw, bucket, "sealed/k")
+    send_part(raw, bucket, upload, 2, text)
+    send_part(raw, bucket, upload, 1, headers=source)
+    send_part(raw, bucket, upload, 3, headers=source)
+    send_part(raw, bucket, upload, 4, secret)
+    for number, body in (1, text), (2, text), (3, text), (4, secret):
+        reply = complete(raw, bucket, "sealed/k", upload, [(number, etag(body))])
+        assert reply.status == 403 and b"end-to-end by rule a" in reply.body
+    reply = raw.put(bucket, "sealed/k", headers={**source, "x-amz-godwit-copy-encryption": "target"})
+    assert reply.status == 403 and b"end-to-end by rule a" in reply.body
+    assert not files_holding(server.data, [secret])
+
+
+@pytest.mark.parametrize("first, last", [(1, b"end"), (2, b"")])
+def test_sealed_parts_may_come_in_any_order(make_server, bucket_of, tmp_path, first, last):
+    server = make_server("--part-min", "1")
+    raw, bucket = server.raw(), bucket_of(server)
+    demand_end_to_end(server, bucket, tmp_path)
+    bodies = [AGE_FILE, os.urandom(200_000), os.urandom(70_000), os.urandom(5000), last]
+    parts = [(first + i, etag(body)) for i, body in enumerate(bodies)]
+    assert raw.put(bucket, "piece", bodies[2]).status == 200
+    upload = create(raw, bucket, "sealed/k")
+    send_part(raw, bucket, upload, first + 2, headers={"x-amz-copy-source": f"{bucket}/piece"})
+    for i in 4, 1, 0, 3:
+        send_part(raw, bucket, upload, first + i, bodies[i])
+    assert server.cli("kms", "rotate", "s3").returncode == 0
+    raw = server.restart(True).raw()
+    listed = raw.request("GET", bucket, "sealed/k", {"uploadId": upload}).xml.iter("Part")
+    assert [(p.findtext("ETag"), int(p.findtext("Size"))) for p in listed] == [(etag(b), len(b)) for b in bodies]
+    assert complete(raw, bucket, "sealed/k", upload, parts).xml.findtext("ETag") == multi_etag(bodies)
+    got = raw.request("GET", bucket, "sealed/k")
+    assert got.body == b"".join(bodies) and "x-amz-server-side-encryption" not in got.headers
+    server.stop()
+    server.verify()
 
 
 def test_a_sealed_object_is_recognized_however_it_came(raw, server, bucket, tmp_path):
