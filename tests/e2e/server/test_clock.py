@@ -102,6 +102,34 @@ def test_a_clock_that_is_wrong_is_told(store):
                                         env=store.clock.env()).stdout.startswith(b"clock: "))
 
 
+def test_the_manuals_remedy_corrects_a_date_in_a_bucket_with_versioning(store):
+    def put(key, **more):
+        reply = store.request("PUT", "kept", key, **more)
+        assert reply.status == 200, reply
+        return reply.headers["x-amz-version-id"]
+
+    def days_ahead():
+        reply = store.request("GET", "kept", "k")
+        assert reply.body == b"newest"
+        made = parsedate_to_datetime(reply.headers["last-modified"])
+        return round((made - datetime.datetime.now(datetime.UTC)).total_seconds() / DAY)
+
+    lock_bucket(store, "kept")  # This turns versioning on, and locks nothing.
+    early = put("k", body=b"early")
+    store.go_to(40)
+    future = [put("k", body=b"newer")]
+    store.go_to(0)
+    store.server.cli("clock", "set-back", "--data", store.server.data, env=store.clock.env())
+    future.append(put("k", body=b"newest"))
+    assert days_ahead() == 40
+    put("aside", headers={"x-amz-copy-source": "kept/k"})
+    for version in future:
+        assert remove(store, "kept", "k", version)[0] == 204
+    put("k", headers={"x-amz-copy-source": "kept/aside"})
+    assert days_ahead() == 0
+    assert store.request("GET", "kept", "k", query=[("versionId", early)]).body == b"early"
+
+
 def test_an_operator_sets_it_back(store):
     def godwit(*words, check=True):
         return store.server.cli(*words, "--data", store.server.data,
