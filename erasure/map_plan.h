@@ -28,7 +28,9 @@
  * survives most, so that no zone or node is crowded between the waves.
  *
  * With local groups, it also matters which slots share a zone or a node
- * (map_state.h). A plan may then leave a few moves to the next one.
+ * (map_state.h). A plan may then leave a few moves to the next one. These rules
+ * apply only once every server knows them. Each server reports the moves of its
+ * own plan, and would wait for ever for those that the leader does not plan.
  *
  * The same map and the same drives always give the same plan, whatever the
  * order in which the drives are listed.
