@@ -19,6 +19,7 @@ import time
 from rig import ROOT
 from rig import server as server_module
 from rig.cluster.netlab import Process
+from rig.util import pause_after
 
 PROGRAMS = ("godwit", "godwit-edge", "aws", "curl", "make", "openssl", "sudo",
             "sudoedit", "podman", "kubectl", "export", "s3fs", "rclone", "age",
@@ -213,16 +214,17 @@ class Machine:
 
     def until(self, command, timeout=60):
         """Until the command succeeds."""
-        end = time.monotonic() + timeout
+        began = time.monotonic()
         while True:
             done = subprocess.run(self._argv(command), cwd=self.folder,
                                   env=self.env, stdin=subprocess.DEVNULL,
                                   text=True, capture_output=True, timeout=60)
             if done.returncode == 0:
                 return
-            assert time.monotonic() < end, (
+            waited = time.monotonic() - began
+            assert waited < timeout, (
                 f"{command}\n{done.stdout}{done.stderr}{self.logs()}")
-            time.sleep(0.1)
+            time.sleep(pause_after(waited))
 
     def logs(self):
         out = ""
