@@ -495,7 +495,11 @@ void going_back_print(const struct going_back *g, struct buf *out)
     if (!g->is_choice) {
         return;
     }
-    if (g->window != WINDOW_COVERS) {
+    if (g->window == WINDOW_CLOCK_DIFFERS) {
+        buf_str(out,
+                "A server's clock was wrong around that time, so this may be "
+                "an earlier or a later state than you want.\n");
+    } else if (g->window != WINDOW_COVERS) {
         buf_str(out,
                 "This copy does not cover that time, so changes from before it "
                 "may be undone too.\n");
@@ -539,6 +543,14 @@ int going_back_judge(const struct going_back *g, bool incomplete,
             "--until: later versions under retention or legal hold would be "
             "unreadable, because the %s has changed: choose a later time",
             g->moved ? "layout of the drives" : "root key");
+    }
+    if (!incomplete && g->window == WINDOW_CLOCK_DIFFERS) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "--until: the server that wrote this copy had a clock that was set "
+            "back, or behind the other servers', so that time may mean two "
+            "states: check what --dry-run lists, and add --incomplete if that "
+            "is the state that you want");
     }
     if (!incomplete && g->window == WINDOW_HAS_GAP) {
         return err_set(

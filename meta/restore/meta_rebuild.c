@@ -195,7 +195,9 @@ struct making {
     struct era_used used[META_PARTITIONS_MAX];
     struct copy_reach reach[META_PARTITIONS_MAX];
     uint64_t audit_ends[META_PARTITIONS_MAX]; /* for meta_gather_rewind */
-    /* These two are as in struct window_query. */
+    /* These four are as in struct window_query. */
+    bool doubts;
+    uint64_t latest_ms;
     enum replay_end ends[META_PARTITIONS_MAX];
     uint64_t next_changes[META_PARTITIONS_MAX];
     bool has_later, has_erasures; /* as in struct era_start */
@@ -219,6 +221,7 @@ static int inspect_database(struct meta_rebuild *r, struct making *m,
     m->reach[partition].index = state.applied; /* it grows across eras too */
     if (rc == 0 && partition == 0) {
         r->applied = state.applied;
+        m->latest_ms = state.latest_ms;
         rc = check_owner(r, &db, &m->address, err);
     }
     if (rc == 0 && partition == 0 && r->servers != NULL) {
@@ -380,8 +383,8 @@ static int fill_from_source(struct meta_rebuild *r, struct making *m,
         .until_ms = r->until_ms != 0 ? r->until_ms : UINT64_MAX,
         .as_of_ms = &m->as_of_ms[partition],
         .end = &m->ends[partition]};
-    int rc = r->source->base(r->source->arg, partition, sequel.until_ms, path,
-                             sequel.as_of_ms, err);
+    int rc = window_take_base(r->source, partition, sequel.until_ms, path,
+                              sequel.as_of_ms, &m->doubts, err);
 
     r->partitions = r->source->partitions;
     m->next_changes[partition] = UINT64_MAX;
@@ -531,6 +534,8 @@ static enum window_verdict check_window(const struct meta_rebuild *r,
         &(struct window_query){.source = r->source,
                                .until_ms = r->until_ms,
                                .is_clustered = strcmp(m->address, ALONE) != 0,
+                               .doubts = m->doubts,
+                               .latest_ms = m->latest_ms,
                                .ends = m->ends,
                                .reach = m->reach,
                                .next_changes = m->next_changes,

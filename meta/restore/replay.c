@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "meta/apply/meta_apply.h"
 #include "meta/db/meta_vfs.h"
 #include "meta/raft/raft_entry.h"
@@ -24,6 +25,8 @@ struct replay {
     uint64_t as_of_ms, until_ms;
     uint64_t last; /* entries up to this one count, whenever they were logged */
     bool ended;    /* an entry was later than @until_ms */
+    uint64_t latest_ms; /* of that entry and those after it */
+    bool repeated;
 };
 
 /* Without a checkpoint, the WAL would keep a page for nearly every command. One
@@ -75,14 +78,25 @@ static int find_last(void *cutoff, const struct raft_log_entry *e,
     return cutoff_add(c, e->index, logged_ms, dates) ? 0 : ERR_CLOSED;
 }
 
+/* A clock that starts in the past and is then corrected jumps over the moment,
+ * which so keeps its one meaning. */
+static int see_undone(struct replay *r, uint64_t logged_ms)
+{
+    r->ended = true;
+    r->latest_ms = larger_u64(r->latest_ms, logged_ms);
+    r->repeated = r->latest_ms > logged_ms + REPLAY_SLACK_MS &&
+                  logged_ms <= r->until_ms &&
+                  logged_ms + REPLAY_UNTOLD_MS > r->until_ms;
+    return r->repeated ? ERR_CLOSED : 0;
+}
+
 static int replay_dated(void *arg, const struct raft_log_entry *e,
                         uint64_t logged_ms, struct err *err)
 {
     struct replay *r = arg;
 
-    if (logged_ms > r->until_ms && e->index > r->last) {
-        r->ended = true;
-        return ERR_CLOSED;
+    if (r->ended || (logged_ms > r->until_ms && e->index > r->last)) {
+        return see_undone(r, logged_ms);
     }
     logged_ms = logged_ms < r->until_ms ? logged_ms : r->until_ms;
     r->as_of_ms = logged_ms > r->as_of_ms ? logged_ms : r->as_of_ms;
@@ -116,6 +130,10 @@ int replay_source(struct meta_apply *apply, const struct meta_source *source,
     if (!r.ended) {
         *end = REPLAY_EXHAUSTED;
         return rc;
+    }
+    if (r.repeated) {
+        *end = REPLAY_REPEATED;
+        return 0;
     }
     *end = cutoff_is_unsure(&cutoff) ? REPLAY_UNSURE : REPLAY_PASSED;
     return 0;

@@ -17,6 +17,11 @@ struct meta_source;
 #define CATALOGUE_FILE "catalogue.db"
 #define SNAPSHOT_FILE "snapshot"
 
+/* Clocks that differ by no more than this count as the same. */
+#define REPLAY_SLACK_MS 5000
+/* The log learns the time every 15 seconds, and one such entry may be late. */
+#define REPLAY_UNTOLD_MS 30000
+
 /* Calls @fn for the entries after the index @after of the log in @dir, whose
  * files do not change. */
 int replay_read_log(const char *dir, uint64_t after, raft_log_entry_fn fn,
@@ -37,6 +42,7 @@ enum replay_end {
     REPLAY_EXHAUSTED, /* the source has no further entry */
     REPLAY_PASSED,    /* the next entry was made after the moment */
     REPLAY_UNSURE,    /* the next entries may be older than the moment */
+    REPLAY_REPEATED,  /* the clock went back, and reached the moment again */
 };
 /* Like replay_log with commits, for the entries of @source that were made by
  * @until_ms (cutoff.h). Raises *@as_of_ms to the time of the last one. */

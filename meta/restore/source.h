@@ -38,6 +38,10 @@ struct meta_source {
      * ERR_NOT_FOUND, and says how far the source goes back. */
     int (*base)(void *arg, unsigned partition, uint64_t until_ms,
                 const char *path, uint64_t *made_ms, struct err *err);
+    /* From now on, that base serves only the newest state, and no moment.
+     * Returns false, and leaves it in use, if no other was made by @until_ms.
+     */
+    bool (*pass_over)(void *arg, unsigned partition, uint64_t until_ms);
     /* Calls @fn for the entries after the index @after that continue the base
      * that was written last: in order, and up to the first gap. */
     int (*entries)(void *arg, unsigned partition, uint64_t after,

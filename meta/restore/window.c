@@ -4,9 +4,12 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "meta/db/db_files.h"
+#include "meta/db/meta_db.h"
 #include "meta/db/query.h"
 #include "meta/meta_groups.h"
 #include "meta/restore/cutoff.h"
@@ -15,6 +18,76 @@
 
 /* No source that works is further behind its server than this. */
 #define SOURCE_DELAY_MS 10000
+/* The longest --gc-delay. If the present clock is further behind than this,
+ * every moment that it allows lies before any window. */
+#define WINDOW_MAX_MS ((uint64_t)7 * 24 * 60 * 60 * 1000)
+
+/* ---- the date of a base ---- */
+
+uint64_t window_date_of(uint64_t made_ms, uint64_t latest_ms)
+{
+    return latest_ms > made_ms + REPLAY_SLACK_MS ? latest_ms + REPLAY_UNTOLD_MS
+                                                 : made_ms;
+}
+
+bool window_is_void(uint64_t date_ms, uint64_t now_ms)
+{
+    return date_ms > now_ms + WINDOW_MAX_MS;
+}
+
+enum base_fit window_fit_of(uint64_t made_ms, uint64_t latest_ms,
+                            uint64_t until_ms, uint64_t now_ms)
+{
+    if (window_date_of(made_ms, latest_ms) <= until_ms ||
+        window_is_void(latest_ms, now_ms)) {
+        return BASE_FITS;
+    }
+    return latest_ms > now_ms + REPLAY_SLACK_MS ? BASE_SEEMS_EARLIER
+                                                : BASE_SEEMS_LATER;
+}
+
+/* Only a writer can open a database of an earlier format. */
+static int read_state(const char *path, struct meta_state *out, struct err *err)
+{
+    struct meta_db db;
+    int rc = meta_db_open(&db, path, META_DB_WRITER, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_state_get(&db, out, err);
+    if (rc != 0) {
+        meta_db_close(&db);
+        return rc;
+    }
+    return meta_db_finish(&db, err);
+}
+
+int window_take_base(const struct meta_source *source, unsigned partition,
+                     uint64_t until_ms, const char *path, uint64_t *made_ms,
+                     bool *doubts, struct err *err)
+{
+    for (;;) {
+        struct meta_state state = {0};
+        enum base_fit fit;
+        int rc =
+            source->base(source->arg, partition, until_ms, path, made_ms, err);
+        if (rc != 0 || until_ms == UINT64_MAX ||
+            (rc = read_state(path, &state, err)) != 0) {
+            return rc;
+        }
+        fit =
+            window_fit_of(*made_ms, state.latest_ms, until_ms, clock_real_ms());
+        *doubts |= fit != BASE_FITS;
+        if (fit != BASE_SEEMS_LATER ||
+            !source->pass_over(source->arg, partition, until_ms)) {
+            return 0;
+        }
+        db_files_remove(path);
+    }
+}
+
+/* ---- gaps ---- */
 
 /* A member that was down at the moment has either not returned, or may have got
  * a whole copy in place of the entries that it missed. */
@@ -28,6 +101,9 @@ static bool has_lagged(const struct window_facts *f)
 
 enum window_verdict window_judge(const struct window_facts *f)
 {
+    if (f->end == REPLAY_REPEATED) {
+        return WINDOW_CLOCK_DIFFERS;
+    }
     if (f->is_member) {
         return has_lagged(f) ? WINDOW_MEMBER_LAGGED : WINDOW_COVERS;
     }
@@ -124,12 +200,23 @@ static struct window_facts gather(const struct window_query *q,
     return f;
 }
 
+/* A member whose clock is behind the others' dates all its entries too early.
+ */
+static bool has_passed_moment(const struct window_query *q)
+{
+    return q->latest_ms > q->until_ms + REPLAY_SLACK_MS &&
+           !window_is_void(q->latest_ms, clock_real_ms());
+}
+
 enum window_verdict window_find(const struct window_query *q)
 {
     enum window_verdict worst = WINDOW_COVERS;
     bool any_passed = false;
 
     CHECK(q->until_ms != 0);
+    if (q->doubts || has_passed_moment(q)) {
+        return WINDOW_CLOCK_DIFFERS;
+    }
     for (unsigned i = 0; i < q->source->partitions; i++) {
         any_passed |= q->ends[i] != REPLAY_EXHAUSTED;
     }

@@ -6,7 +6,12 @@
  * knows when each run of a server began, and which was the run's last change
  * (meta/tables/history/command_timeline.h).
  *
- * Threads: one; window_judge is a pure function.
+ * A base has the date of its writer's clock, which may have gone back. The
+ * database in it shows that, because it has the latest time that the store has
+ * reached (meta/tables/registry/apply_clock.c). Nothing shows which of the two
+ * readings was wrong. So a moment between them may mean either of two states.
+ *
+ * Threads: one; the functions without a source or a query are pure.
  */
 #ifndef GODWIT_META_RESTORE_WINDOW_H
 #define GODWIT_META_RESTORE_WINDOW_H
@@ -18,13 +23,37 @@
 #include "meta/restore/replay.h"
 
 struct buf;
+struct err;
 
 /* The later ones are worse. */
 enum window_verdict {
     WINDOW_COVERS,
     WINDOW_HAS_GAP,       /* the source has missed changes around the moment */
     WINDOW_MEMBER_LAGGED, /* another member's mirror may cover the moment */
+    WINDOW_CLOCK_DIFFERS, /* the source's dates contradict the store's time */
 };
+
+/* Returns the date of a base that a clock showing @made_ms takes of a catalogue
+ * whose time has reached @latest_ms. No change in the base is later. */
+uint64_t window_date_of(uint64_t made_ms, uint64_t latest_ms);
+/* Returns true if @date_ms is so far ahead that it can only be wrong. */
+bool window_is_void(uint64_t date_ms, uint64_t now_ms);
+
+enum base_fit {
+    BASE_FITS,
+    /* It may be later than the moment. The present clock has reached the later
+     * reading, so the base's own is the likelier one to be wrong. */
+    BASE_SEEMS_LATER,
+    BASE_SEEMS_EARLIER, /* likewise, but the later reading has yet to come */
+};
+/* Judges a base with the times of window_date_of for the moment @until_ms. */
+enum base_fit window_fit_of(uint64_t made_ms, uint64_t latest_ms,
+                            uint64_t until_ms, uint64_t now_ms);
+/* Like the @source's base, but it passes over those that seem later. It sets
+ * *@doubts if it has met one that does not fit. */
+int window_take_base(const struct meta_source *source, unsigned partition,
+                     uint64_t until_ms, const char *path, uint64_t *made_ms,
+                     bool *doubts, struct err *err);
 
 /* What is known of one partition. */
 struct window_facts {
@@ -55,7 +84,9 @@ enum window_verdict window_judge(const struct window_facts *f);
 struct window_query {
     const struct meta_source *source;
     uint64_t until_ms;
-    bool is_clustered; /* the state belongs to a cluster */
+    bool is_clustered;  /* the state belongs to a cluster */
+    bool doubts;        /* from window_take_base */
+    uint64_t latest_ms; /* the latest time that the state has reached */
     const enum replay_end *ends;
     const struct copy_reach *reach;
     const uint64_t *next_changes; /* from the source's next_change */

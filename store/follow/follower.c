@@ -17,6 +17,7 @@
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/raft/raft_entry.h"
+#include "meta/restore/window.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/history/command_follow.h"
 #include "meta/tables/history/meta_follow.h"
@@ -82,6 +83,7 @@ struct run {
     bool feeding;
     bool has_change; /* that is not uploaded */
     uint64_t begun_ms, flushed_ms, probed_ms;
+    uint64_t current_ms;       /* as in struct sweep */
     struct remote_marks marks; /* of the bucket, at the last probe */
     struct turn log, base, sweep;
     struct recovery_window window; /* from the last sweep for @current */
@@ -614,6 +616,8 @@ static int begin_chain(struct follower *f, struct err *err)
     if (rc == 0) {
         drop_current(r);
         r->current = r->next;
+        r->current_ms =
+            window_date_of(clock_real_ms(), meta_latest_ms(f->store->meta));
         r->probed_ms = job_clock_ms();
         r->sweep.at_ms = 0;
         record(f, begun_ms, 0, false, NULL); /* the age after a restart */
@@ -650,6 +654,7 @@ static void sweep(struct follower *f)
     char id[CHAIN_ID_LEN + 1];
     struct sweep s = {.current = strcpy(id, r->current->id),
                       .logs = r->current->logs,
+                      .current_ms = r->current_ms,
                       .erased = r->erased,
                       .now_ms = timekeeper_now_ms(f->store)};
     struct err err = {{0}};

@@ -5,7 +5,9 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "client/s3_abilities.h"
+#include "meta/restore/window.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "store/store.h"
 
@@ -36,13 +38,25 @@ static int find_owner(struct store *store, const struct chain *c, uint64_t era,
     return rc;
 }
 
-/* Returns the time from which a later chain serves in place of chain @i. */
-static uint64_t replaced_ms(const struct chains *all, const enum owner *owners,
-                            size_t i)
+static uint64_t unless_void(const struct sweep *s, uint64_t date_ms)
 {
+    return window_is_void(date_ms, s->now_ms) ? 0 : date_ms;
+}
+
+/* Returns the time from which a later chain serves in place of chain @i. If the
+ * clock has gone back, that is later than the later chain's head says. */
+static uint64_t replaced_ms(const struct chains *all, const enum owner *owners,
+                            const struct sweep *s, size_t i)
+{
+    uint64_t served_ms = unless_void(s, all->items[i].last.written_ms);
+
     while (++i < all->count) {
-        if (owners[i] == OWN && all->items[i].complete) {
-            return all->items[i].made_ms;
+        const struct chain *next = &all->items[i];
+        if (strcmp(next->id, s->current) == 0) {
+            served_ms = larger_u64(served_ms, unless_void(s, s->current_ms));
+        }
+        if (owners[i] == OWN && next->complete) {
+            return larger_u64(next->made_ms, served_ms);
         }
     }
     return UINT64_MAX;
@@ -57,7 +71,7 @@ static int delete_due(struct store *store, struct place *p, struct chains *all,
 
     for (size_t i = 0; i < all->count && rc == 0; i++) {
         struct chain *c = &all->items[i];
-        uint64_t due_ms = replaced_ms(all, owners, i);
+        uint64_t due_ms = replaced_ms(all, owners, s, i);
         bool has_erased = c->last.entry < s->erased;
         if (owners[i] != OWN || strcmp(c->id, s->current) == 0) {
             continue;

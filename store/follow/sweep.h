@@ -18,6 +18,7 @@ struct store;
 struct sweep {
     const char *current; /* the chain that is being written */
     uint64_t logs;       /* its log pieces that the store has confirmed */
+    uint64_t current_ms; /* its date by window_date_of */
     /* Chains from before this log index go at once. @current must be later. */
     uint64_t erased;
     uint64_t now_ms; /* which must not be ahead */

@@ -191,6 +191,20 @@ static void compare_shares(struct mirror *m, bool brief)
     }
 }
 
+/* After a clock was ahead, the sequences stay ahead. So the age of a base is
+ * also measured by a clock that cannot be set. */
+static void note_age(struct mirror_part *p, uint64_t delay_ms)
+{
+    const uint64_t now_ms = clock_mono_ms();
+
+    if (now_ms >= p->aged_ms) {
+        CHECK(p->ageing <= p->base.name.sequence);
+        p->aged = p->ageing;
+        p->ageing = p->base.name.sequence;
+        p->aged_ms = now_ms + delay_ms;
+    }
+}
+
 static struct mirror_line line_of(const struct mirror_part *p)
 {
     struct journal_state journal;
@@ -206,6 +220,7 @@ static struct mirror_line line_of(const struct mirror_part *p)
                                 .k = p->base.k,
                                 .own = p->own,
                                 .journal = journal.stream.name.sequence,
+                                .aged = p->aged,
                                 .erasing = erased > clean};
 }
 
@@ -311,6 +326,7 @@ static void destroy_old(struct mirror *m)
         .may_delete = true};
 
     for (unsigned i = 0; i < m->part_count; i++) {
+        note_age(&m->parts[i], m->store->options->gc_delay_ms);
         lines[i] = line_of(&m->parts[i]);
     }
     pthread_mutex_lock(&m->files_mutex);

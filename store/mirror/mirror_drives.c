@@ -8,6 +8,8 @@
 #include "base/rng.h"
 #include "cluster/cluster.h"
 #include "meta/command/partition.h"
+#include "meta/meta.h"
+#include "meta/restore/window.h"
 #include "object/drives.h"
 #include "store/keys/master_keys.h"
 #include "store/mirror/mirror_private.h"
@@ -210,6 +212,7 @@ static void choose_drives(const struct mirror *m, unsigned attempt,
 bool mirror_aim(struct mirror *m, enum stream_kind kind, unsigned partition,
                 unsigned attempt, struct mirror_target *out)
 {
+    const uint64_t latest_ms = meta_latest_ms(m->store->meta);
     struct stream_head *h = &out->head;
     bool ready;
 
@@ -223,7 +226,9 @@ bool mirror_aim(struct mirror *m, enum stream_kind kind, unsigned partition,
     h->k = m->shape.k;
     h->n = m->shape.n;
     if (kind != STREAM_KEY) {
-        m->sequence = stream_sequence(m->sequence, h->made_ms, rng_u64());
+        /* The time in a base's sequence begins the older ones' --gc-delay. */
+        m->sequence = stream_sequence(
+            m->sequence, window_date_of(h->made_ms, latest_ms), rng_u64());
         h->name.sequence = m->sequence;
     }
     choose_drives(m, attempt, &out->drives);

@@ -20,8 +20,10 @@
 struct mirror_part {
     struct meta *meta;
     struct journal *journal;
-    struct stream_head base; /* its sequence is 0 if there is none */
-    uint64_t own;            /* as in struct mirror_line */
+    struct stream_head base;  /* its sequence is 0 if there is none */
+    uint64_t own;             /* as in struct mirror_line */
+    uint64_t aged;            /* likewise */
+    uint64_t ageing, aged_ms; /* the next such base, and when it will be one */
     /* Found at the start: where the journal goes on, and that it is torn. */
     struct raft_point resume;
     bool torn;

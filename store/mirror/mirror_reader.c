@@ -25,6 +25,7 @@ struct mirror_reader {
     struct stream_head server;
     struct meta_source source;
     bool *refused;       /* for each stream: it is a base that cannot be read */
+    bool *passed_over;   /* likewise: it is a base that serves no moment */
     struct err unlisted; /* why a folder could not be listed, or "" */
     bool reads_bases;
     struct chain chain;
@@ -112,6 +113,8 @@ int mirror_reader_open(const char *const *dirs, size_t own_count, size_t count,
         }
     }
     r->refused = mem_calloc(r->folders.listing.count + 1, sizeof *r->refused);
+    r->passed_over =
+        mem_calloc(r->folders.listing.count + 1, sizeof *r->passed_over);
     rc = find_server(r, own, err);
     if (rc != 0) {
         mirror_reader_free(r);
@@ -132,6 +135,7 @@ void mirror_reader_free(struct mirror_reader *r)
     listing_free(&r->folders.listing);
     chain_close(&r->chain);
     free(r->refused);
+    free(r->passed_over);
     free(r);
 }
 
@@ -402,6 +406,7 @@ static unsigned choose(struct mirror_reader *r, unsigned partition,
         char when[TEXT_TIME_MAX];
         if (c.base->name.kind != STREAM_BASE || c.base->finished == 0 ||
             c.base->name.partition != partition || r->refused[i] ||
+            (r->passed_over[i] && until_ms != UINT64_MAX) ||
             stream_peek(&r->folders, c.base, &c.head, err) != 0 ||
             has_server(&servers, c.head.server)) {
             continue;
@@ -488,6 +493,21 @@ static int give_base(void *arg, unsigned partition, uint64_t until_ms,
     return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
 }
 
+static bool pass_over(void *arg, unsigned partition, uint64_t until_ms)
+{
+    struct mirror_reader *r = arg;
+    const size_t given = (size_t)(r->chain.base - r->folders.listing.items);
+    struct chain kept = r->chain;
+    struct err why;
+
+    r->chain = (struct chain){.base = NULL};
+    r->passed_over[given] = true;
+    r->passed_over[given] = choose(r, partition, until_ms, false, &why) > 0;
+    chain_close(&r->chain);
+    r->chain = kept;
+    return r->passed_over[given];
+}
+
 static int give_entries(void *arg, unsigned partition, uint64_t after,
                         meta_source_fn *fn, void *fn_arg, struct err *err)
 {
@@ -497,12 +517,13 @@ static int give_entries(void *arg, unsigned partition, uint64_t after,
     return chain_entries(&r->chain, after, fn, fn_arg, err);
 }
 
-/* Returns the time of the oldest base of @partition that can be opened, or 0.
- */
+/* Returns the time of the oldest base of @partition that can be opened, or 0. A
+ * date that has yet to come counts only if no base has another. */
 static uint64_t oldest_base_ms(const struct mirror_reader *r,
                                unsigned partition)
 {
     const struct listing *all = &r->folders.listing;
+    uint64_t ahead_ms = 0;
 
     for (size_t i = 0; i < all->count; i++) {
         const struct listed *s = &all->items[i];
@@ -512,10 +533,13 @@ static uint64_t oldest_base_ms(const struct mirror_reader *r,
             stream_open(&r->folders, s, &base, NULL) == 0) {
             uint64_t made_ms = stream_head_of(base)->made_ms;
             stream_reader_free(base);
-            return made_ms;
+            if (made_ms <= clock_real_ms()) {
+                return made_ms;
+            }
+            ahead_ms = ahead_ms != 0 ? ahead_ms : made_ms;
         }
     }
-    return 0;
+    return ahead_ms;
 }
 
 static uint64_t give_beginning(void *arg)
@@ -538,6 +562,7 @@ const struct meta_source *mirror_reader_source(struct mirror_reader *r)
                                      .may_lag = r->server.server != 0,
                                      .begins_ms = give_beginning,
                                      .base = give_base,
+                                     .pass_over = pass_over,
                                      .entries = give_entries};
     return &r->source;
 }

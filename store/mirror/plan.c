@@ -112,7 +112,7 @@ static void find_oldest(const struct listing *all, const struct mirror_facts *f,
 {
     for (unsigned i = 0; i < f->partition_count; i++) {
         const struct mirror_line *p = &f->partitions[i];
-        oldest[i] = f->window_ms == 0 || p->erasing ? p->base : 0;
+        oldest[i] = f->window_ms == 0 || p->erasing ? p->base : p->aged;
     }
     for (size_t i = 0; i < all->count; i++) {
         const struct stream_name *n = &all->items[i].name;

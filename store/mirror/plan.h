@@ -56,6 +56,9 @@ struct mirror_line {
     uint64_t own;
     unsigned k;       /* so many fragments bring that stream back */
     uint64_t journal; /* the one that is being written, or 0 */
+    /* A base that is known to be older than the window, whatever the time in
+     * its sequence; or 0. */
+    uint64_t aged;
     bool erasing;
 };
 

@@ -7,10 +7,10 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
-#include "base/number.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/s3_client.h"
@@ -29,6 +29,7 @@ struct way_back {
     struct chains chains; /* in the end, those of one store that have a head */
     struct root_keys roots;
     const struct chain *chain; /* of the base that was written last */
+    size_t passed_over; /* so many of the newest chains serve no moment */
     bool (*pace)(void *arg, uint64_t bytes); /* only in a check */
     void *arg;
 };
@@ -77,6 +78,18 @@ static int copy_base(struct way_back *w, unsigned partition, int fd,
     return rc;
 }
 
+/* Returns the newest of the first @count chains that was made by @until_ms. */
+static const struct chain *newest_by(const struct way_back *w, size_t count,
+                                     uint64_t until_ms)
+{
+    for (size_t i = count; i-- > 0;) {
+        if (w->chains.items[i].made_ms <= until_ms) {
+            return &w->chains.items[i];
+        }
+    }
+    return NULL;
+}
+
 static int get_base(void *arg, unsigned partition, uint64_t until_ms,
                     const char *path, uint64_t *made_ms, struct err *err)
 {
@@ -84,11 +97,9 @@ static int get_base(void *arg, unsigned partition, uint64_t until_ms,
     char when[TEXT_TIME_MAX];
     int fd, rc;
 
-    w->chain = NULL;
-    for (size_t i = 0; i < w->chains.count; i++) {
-        const struct chain *c = &w->chains.items[i];
-        w->chain = c->made_ms <= until_ms ? c : w->chain;
-    }
+    w->chain = newest_by(
+        w, w->chains.count - (until_ms != UINT64_MAX ? w->passed_over : 0),
+        until_ms);
     if (w->chain == NULL) {
         return err_set(err, ERR_NOT_FOUND,
                        "--until: the copy goes back only to %s; older states "
@@ -114,16 +125,31 @@ static int get_base(void *arg, unsigned partition, uint64_t until_ms,
     return close(fd) != 0 && rc == 0 ? err_errno(err, "%s: close", path) : rc;
 }
 
+/* All partitions must come from the chain that the first one has chosen. */
+static bool pass_over(void *arg, unsigned partition, uint64_t until_ms)
+{
+    struct way_back *w = arg;
+    const size_t older = (size_t)(w->chain - w->chains.items);
+
+    if (partition > 0 || newest_by(w, older, until_ms) == NULL) {
+        return false;
+    }
+    w->passed_over = w->chains.count - older;
+    return true;
+}
+
+/* A date that has yet to come counts only if no chain has another. */
 static uint64_t get_beginning(void *arg)
 {
     const struct way_back *w = arg;
-    uint64_t oldest_ms = UINT64_MAX;
 
     CHECK(w->chains.count > 0);
     for (size_t i = 0; i < w->chains.count; i++) {
-        oldest_ms = smaller_u64(oldest_ms, w->chains.items[i].made_ms);
+        if (w->chains.items[i].made_ms <= clock_real_ms()) {
+            return w->chains.items[i].made_ms;
+        }
     }
-    return oldest_ms;
+    return w->chains.items[0].made_ms;
 }
 
 static uint64_t get_next_change(void *arg, unsigned partition)
@@ -322,6 +348,7 @@ int way_back_restore(const struct server_options *o, struct s3_client *client,
                                  .has_one_log = true,
                                  .begins_ms = get_beginning,
                                  .base = get_base,
+                                 .pass_over = pass_over,
                                  .entries = get_entries,
                                  .next_change = get_next_change};
     int rc = root_source_check(o, err);

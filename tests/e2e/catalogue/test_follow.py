@@ -16,6 +16,7 @@ from rig.storage.advised import diagnose
 from rig.storage.following import PLACE, add_remote, await_copy, chains, moment, restore, versions
 from rig.storage.mistakes import alarms, asides, assert_has, fill, let_jobs_run, status
 from rig.util import eventually
+from rig.wall_clock import WallClock
 
 FAR_AHEAD = "2099-01-01T00:00:00Z"
 FARTHER = "2199-01-01T00:00:00Z"
@@ -182,6 +183,28 @@ def test_only_a_moment_that_the_copy_covers_is_restored(followed, far):
     said = restore(s.data, far, "--until", in_gap, "--incomplete", "--dry-run")
     assert "does not cover that time" in said and "new versions that are lost: 1" in said
     assert "This is the oldest one" in restore(s.data, far, "--until", "1d ago", "--incomplete", "--dry-run")
+
+
+def test_a_chain_from_a_clock_that_is_behind_does_not_pass_for_an_earlier_state(followed, far, tmp):
+    def start_chain():
+        known = chains(far)
+        s.start()
+        eventually(lambda: chains(far) - known and status(s)["follow"].get("window"))  # after a sweep
+        s.stop()
+
+    s, clock = followed("--partitions", "2", delay="5m"), WallClock(tmp)
+    bodies = fill(s, "k", count=2)
+    before = moment()
+    s.cli("rm", "--recursive", "s3://bkt/")
+    s.stop()
+    s.env = clock.env()
+    clock.set(-600)
+    start_chain()
+    s.env = {}
+    start_chain()
+    assert "clock that was set back" in restore(s.data, far, "--until", before, "--force", ok=False)
+    restore(s.data, far, "--until", before, "--force", "--incomplete")
+    assert_has(s.start(), bodies)
 
 
 def test_the_report_goes_by_the_newest_catalogue(followed, far):

@@ -20,6 +20,7 @@ from rig.storage.mistakes import alarms, assert_has, copy_folder, fill, frozen, 
 from rig.server import free_port, run_godwit
 from rig.storage.traces import files_holding
 from rig.util import MIB, blob, eventually, refused
+from rig.wall_clock import WallClock
 
 SSE = {"x-amz-server-side-encryption": "AES256"}
 
@@ -377,6 +378,53 @@ def test_a_new_base_leaves_the_way_back_to_deleted_data_with_the_default_delay(s
     s.await_well()
     s.stop()
     said = restore(s, "--force", "--until", before)
+    assert said.returncode == 0, said
+    assert_has(s.start(), bodies)
+
+
+def write_base(s):
+    """Starts a stopped server so that it writes a new base."""
+    known = set(fragments(s.drives[0], "base"))
+    shutil.rmtree(f"{s.drives[5]}/catalogue")
+    s.start()
+    eventually(lambda: {name for name in fragments(s.drives[0], "base") if "." not in name} - known)
+
+
+def test_a_base_from_a_clock_that_is_behind_does_not_pass_for_an_earlier_state(store, tmp):
+    s, clock = store("--gc-delay", "5m", "--partitions", "2"), WallClock(tmp)
+    s.await_well()
+    bodies = fill(s, "k", 2)
+    before = moment()
+    s.cli("rm", "-r", "s3://bkt")
+    s.stop()
+    s.env = clock.env()
+    clock.set(-600)
+    write_base(s)
+    s.stop()
+    s.env = {}
+    s.start().cli("job", "run", "mirror", "--wait")  # which must keep the older base
+    s.stop()
+    said = restore(s, "--force", "--until", before)
+    assert said.returncode == 1 and "clock that was set back" in said.stderr, said
+    said = restore(s, "--force", "--until", before, "--incomplete")
+    assert said.returncode == 0 and "clock was wrong" in said.stdout, said
+    assert_has(s.start(), bodies)
+
+
+@pytest.mark.parametrize("days, more", [(1, ["--incomplete"]), (365, [])])
+def test_a_clock_that_was_ahead_leaves_the_way_back_to_later_moments(store, tmp, days, more):
+    s, clock = store("--gc-delay", "1h", "--partitions", "1", start=False), WallClock(tmp)
+    s.env = clock.env()
+    clock.set(days * 86400)
+    s.start().stop()
+    s.env = {}
+    write_base(s)
+    assert s.raw().request("PUT", "bkt").status == 200
+    bodies = fill(s, "k", 2)
+    before = moment()
+    s.cli("rm", "-r", "s3://bkt")
+    s.stop()
+    said = restore(s, "--force", "--until", before, *more)
     assert said.returncode == 0, said
     assert_has(s.start(), bodies)
 

@@ -176,6 +176,23 @@ static void assert_goes_to(const struct made *log, bool may_lag, uint64_t index,
     temp_dir_free(dir);
 }
 
+static void a_clock_that_reaches_the_moment_twice_is_noticed(void **state)
+{
+    static const struct made set_back[] = {{UPLOAD, 10, 10},
+                                           {UPLOAD, LATE_MS, LATE_MS},
+                                           {UPLOAD, 50, 50},
+                                           {END, 0, 0}};
+    static const struct made adjusted[] = {{UPLOAD, 10, 10},
+                                           {UPLOAD, SOON_MS, SOON_MS},
+                                           {UPLOAD, 50, 50},
+                                           {END, 0, 0}};
+
+    (void)state;
+    assert_goes_to(set_back, false, 1, REPLAY_REPEATED);
+    assert_goes_to(set_back, true, 1, REPLAY_REPEATED);
+    assert_goes_to(adjusted, false, 1, REPLAY_PASSED);
+}
+
 static void a_change_that_arrived_late_counts_from_its_own_time(void **state)
 {
     struct made log[8] = {{UPLOAD, 10, 10},       {UNDATED, 0, LATE_MS},
@@ -221,6 +238,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_longer_log_needs_no_longer_wal),
+        cmocka_unit_test(a_clock_that_reaches_the_moment_twice_is_noticed),
         cmocka_unit_test(a_change_that_arrived_late_counts_from_its_own_time),
         cmocka_unit_test(a_running_upload_keeps_no_later_change),
         cmocka_unit_test(a_server_that_was_away_may_be_unable_to_tell),

@@ -332,6 +332,10 @@ static void a_base_goes_only_after_a_newer_one(void **state)
     assert_left("bjbjbjuj", &facts, "....bj.j");
     facts.window_ms = 5000;
     assert_left("bjbjbjuj", &facts, "..bjbj.j");
+    facts.now_ms = 0; /* the sequences are ahead */
+    assert_left("bjbjbjuj", &facts, "bjbjbj.j");
+    line.aged = at(3);
+    assert_left("bjbjbjuj", &facts, "..bjbj.j");
     line.erasing = true;
     assert_left("bjbjbjuj", &facts, "....bj.j");
     line.base = 0;
