@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_abilities.h"
 #include "client/s3_client.h"
@@ -310,11 +311,57 @@ static int open_site(struct inquiry *q, const char *name, struct err *err)
     return rc;
 }
 
+/* A key that may list only its own prefix learns nothing of what is above. */
+static bool may_have_version(const struct inquiry *q, const struct site *s,
+                             const char *key)
+{
+    const struct s3_list_versions l = {
+        .bucket = q->rules.bucket, .prefix = key, .delimiter = "/"};
+    struct s3_versions page = {.count = 0};
+    struct err err = {{0}};
+    int rc = s3_client_list_versions(s->client, &l, &page, &err);
+    bool may = rc != 0 && rc != ERR_DENIED;
+
+    for (size_t i = 0; i < page.count && !may; i++) {
+        may = strcmp(page.items[i].key, key) == 0;
+    }
+    s3_versions_free(&page);
+    return may;
+}
+
+/* While MinIO has a version or a marker of the key "a", it shows "a/b" in no
+ * listing of versions, whatever the prefix or the delimiter. */
+static bool is_below_object(const struct inquiry *q, const struct site *s)
+{
+    const char *key = q->e->key;
+    struct remote_marks marks;
+    struct err err = {{0}};
+    bool is = false;
+
+    if (remote_guard_marks(s->client, q->rules.bucket, &marks, &err) != 0) {
+        return true;
+    }
+    if (remote_kind_of(marks.of[MARK_PROTOCOL]) != REMOTE_MINIO) {
+        return false;
+    }
+    for (size_t len = 1; len < strlen(key) && !is; len++) {
+        if (key[len] == '/' && key[len - 1] != '/') {
+            char *above = mem_strndup(key, len);
+            is = may_have_version(q, s, above);
+            free(above);
+        }
+    }
+    return is;
+}
+
 /* Returns true if the remote may have a replica that no search can find. */
 static bool may_hide_replicas(const struct inquiry *q, const struct site *s)
 {
-    return s3_abilities_may_soft_delete(s->client) &&
-           (!has_keys(q->e) || may_have_keys(q));
+    if (has_keys(q->e) && !may_have_keys(q)) {
+        return false;
+    }
+    return s3_abilities_may_soft_delete(s->client) ||
+           (q->e->selector != META_ERASE_POLICY && is_below_object(q, s));
 }
 
 /* The order matters: a version leaves the other site's backlog only when it is

@@ -11,6 +11,8 @@ import time
 
 import pytest
 
+from model import peers
+from rig.remotes import other_stores
 from rig.remotes.link_ends import Ends, restore
 from rig.util import eventually
 
@@ -245,3 +247,23 @@ def test_a_receipt_does_not_confirm_while_a_replica_names_the_subject_in_another
     receipt = here.erase(f"s3://{here.bucket['Bucket']}", "--subject", "person=J\u00f6rg")
     here.drain()
     assert (receipt(), there.keys()) == ("incomplete", ["k"])
+
+
+def test_a_receipt_does_not_confirm_keys_that_minio_hides_below_an_object(ends, tmp_path):
+    here, _ = ends.new_bucket()
+    name = here.bucket["Bucket"]
+    (tmp_path / "secret").write_text(other_stores.KEYS[1])
+    with other_stores.minio(peers.find("minio") or pytest.skip("minio is not installed")) as minio:
+        minio.s3.create_bucket(**here.bucket, ObjectLockEnabledForBucket=True)
+        here.cli("remote", "add", "minio", "--url", minio.url, "--access-key", other_stores.KEYS[0],
+                 "--secret-file", str(tmp_path / "secret"))
+        here.link("minio")
+        deleted = here.put("a/b")
+        for key in "a", "a/b", "a/c", "cat", "c/d":
+            here.put(key)
+        here.drain()
+        here.s3.delete_object(**deleted)
+        assert erase(here, "c/d") == ("confirmed", [])
+        assert erase(here, "a/b") == erase(here, "a/", "--recursive") == ("unknown", [f"{minio.url}/{name}"])
+        assert minio.s3.get_object(**here.bucket, Key="a/b")["Body"].read() == b"x"
+        here.cli("link", "rm", name)
