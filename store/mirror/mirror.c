@@ -23,7 +23,6 @@
 #define GLANCE_MS 200
 #define LOOK_MS 1000
 #define SYNC_MS 500
-#define SHORT_WINDOW_MS 60000 /* the default of --gc-delay */
 
 static const struct alarm_kind mirror_alarm = {
     "catalogue-mirror",
@@ -299,17 +298,6 @@ static void destroy(struct mirror *m, const struct mirror_facts *facts,
     }
 }
 
-/* Returns for how long older bases are kept. A short --gc-delay serves only to
- * undo a deletion, so it counts only while deleted data waits on the drives. */
-static uint64_t window_ms(const struct mirror *m)
-{
-    uint64_t delay_ms = m->store->options->gc_delay_ms;
-    struct meta_stats stats;
-
-    meta_stats(m->store->meta, &stats);
-    return delay_ms > SHORT_WINDOW_MS || stats.garbage > 0 ? delay_ms : 0;
-}
-
 static void destroy_old(struct mirror *m)
 {
     struct mirror_line *lines = mem_calloc(m->part_count, sizeof *lines);
@@ -322,11 +310,11 @@ static void destroy_old(struct mirror *m)
         .stores_key = !root_source_is_provided(m->store),
         .shares = is_shared(m) ? &m->shares : NULL,
         .now_ms = clock_real_ms(),
-        .window_ms = window_ms(m),
+        .window_ms = m->store->options->gc_delay_ms,
         .may_delete = true};
 
     for (unsigned i = 0; i < m->part_count; i++) {
-        note_age(&m->parts[i], m->store->options->gc_delay_ms);
+        note_age(&m->parts[i], facts.window_ms);
         lines[i] = line_of(&m->parts[i]);
     }
     pthread_mutex_lock(&m->files_mutex);

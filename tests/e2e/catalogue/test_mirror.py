@@ -15,7 +15,7 @@ import pytest
 
 from rig.storage.damage import fold
 from rig.storage.following import moment
-from rig.storage.mirrored import NO_MIRROR, Mirrored, await_one_base, mirror_bytes, fragments
+from rig.storage.mirrored import NO_HISTORY, NO_MIRROR, Mirrored, await_one_base, mirror_bytes, fragments
 from rig.storage.mistakes import alarms, assert_has, copy_folder, fill, frozen, replace_folder, status
 from rig.server import free_port, run_godwit
 from rig.storage.traces import files_holding
@@ -195,7 +195,7 @@ def test_a_new_root_key_is_on_the_drives_at_once_and_the_old_one_goes(store):
 
 
 def test_a_drive_that_left_is_of_no_use_and_its_successor_is(store, tmp):
-    s = store()
+    s = store(*NO_HISTORY)
     bodies, base = fill_all_sizes(s, "k"), await_one_base(s)
     shutil.move(s.drives[0], f"{tmp}/left")
     os.mkdir(s.drives[0])
@@ -241,7 +241,7 @@ def test_a_rollback_is_noticed_without_the_marks_and_undone_from_the_drives(stor
 
 
 def test_the_mirror_outlives_a_restore_from_an_old_backup(store, tmp):
-    s = store()
+    s = store(*NO_HISTORY)
     s.cli("catalogue", "backup", "--output", f"{tmp}/backup")
     fill(s, "late", 1, 100)
     base = await_one_base(s)
@@ -278,7 +278,7 @@ def test_drives_in_use_and_those_of_two_stores_are_refused(store, tmp):
 
 
 def test_overwrites_do_not_fill_the_drives(store):
-    s = store()
+    s = store(*NO_HISTORY)
     base, raw = await_one_base(s), s.raw()
     connection = raw.connect()
     for i in range(30_000):
@@ -305,7 +305,7 @@ def test_a_clean_restart_keeps_the_base(store):
 
 
 def test_drives_that_take_no_mirror_raise_an_alarm_until_they_do(store):
-    s = store()
+    s = store(*NO_HISTORY)
     with frozen(s):
         for drive in s.drives[:3]:
             os.rename(f"{drive}/catalogue", f"{drive}/moved")
@@ -368,7 +368,7 @@ def test_a_mistaken_removal_is_undone_from_the_drives(store):
 
 def test_a_new_base_leaves_the_way_back_to_deleted_data_with_the_default_delay(store):
     s = store("--partitions", "1")
-    base, bodies = await_one_base(s), fill(s, "k", 2)
+    base, bodies = await_one_base(s), fill(s, "k", 2, 700)  # which leave no garbage on the drives
     before = moment()
     s.cli("rm", "-r", "s3://bkt")
     with frozen(s):

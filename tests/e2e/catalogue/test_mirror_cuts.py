@@ -15,7 +15,7 @@ import time
 
 import pytest
 
-from rig.storage.mirrored import Mirrored, await_one_base, fragments
+from rig.storage.mirrored import NO_HISTORY, Mirrored, await_one_base, fragments
 from rig.storage.mistakes import assert_has, copy_folder, fill, status
 from rig.storage.power_cut import PowerCut, build_library
 from rig.util import eventually
@@ -163,7 +163,7 @@ def test_a_new_base_is_cut(library, tmp, cause):
         scene.check(during)
         return count
 
-    with Scene(library, tmp, "--partitions", "1") as scene:
+    with Scene(library, tmp, "--partitions", "1", *NO_HISTORY) as scene:
         s = scene.server
         cut_in_turn(run, 2)
 
@@ -189,7 +189,7 @@ def test_a_drive_that_fails_in_the_mirror_stops_nothing(library, tmp, how, paths
 
 
 def test_a_drive_that_hangs_in_its_journal_gets_no_other(library, tmp):
-    with Scene(library, tmp, "--partitions", "1") as scene:
+    with Scene(library, tmp, "--partitions", "1", *NO_HISTORY) as scene:
         s = scene.server
         scene.put_back("drive2/catalogue/journal")
         base = await_one_base(s.start())

@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from rig.storage.mirrored import Mirrored, await_one_base, fragments
+from rig.storage.mirrored import NO_HISTORY, Mirrored, await_one_base, fragments
 from rig.storage.mistakes import alarms, assert_has, copy_folder, fill, frozen, replace_folder, status
 from rig.server import run_godwit
 from rig.util import eventually
@@ -16,7 +16,7 @@ from rig.util import eventually
 
 @pytest.fixture
 def s(tmp):
-    server = Mirrored(tmp, "--partitions", "1")
+    server = Mirrored(tmp, "--partitions", "1", *NO_HISTORY)
     assert server.raw().request("PUT", "bkt").status == 200
     yield server
     server.close()

@@ -13,7 +13,7 @@ import pytest
 
 from rig.s3 import refusing_proxy
 from rig.storage.following import PLACE, add_remote, await_copy, chains, versions
-from rig.storage.mirrored import NO_MIRROR, Mirrored, await_one_base, fragments
+from rig.storage.mirrored import NO_HISTORY, NO_MIRROR, Mirrored, await_one_base, fragments
 from rig.storage.mistakes import alarms, assert_has, fill, let_jobs_run, status
 from rig.util import eventually
 
@@ -93,7 +93,7 @@ def test_the_time_outlasts_a_restart_and_a_week_is_the_limit(s):
 
 @pytest.mark.parametrize("kind", ("key", "files", "base", "journal"))
 def test_damage_raises_the_alarm_and_is_mended(tmp_path, kind):
-    s = Mirrored(tmp_path)
+    s = Mirrored(tmp_path, *NO_HISTORY)
     try:
         assert s.raw().request("PUT", "bkt").status == 200
         bodies, base = fill(s, "k", 3, 700), await_one_base(s)

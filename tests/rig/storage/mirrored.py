@@ -9,6 +9,7 @@ from rig.server import Server
 from rig.util import eventually
 
 NO_MIRROR = ("--catalogue-mirror", "off")
+NO_HISTORY = ("--gc-delay", "0s")  # so that a new base ends the older ones at once
 
 
 class Mirrored(Server):
