@@ -120,12 +120,15 @@ int spool_save(struct spool *s, struct err *err)
     hidden = spool_hidden_after(s, 0);
     c.done = done_before(s, spool_index_after(s->index, 0), hidden);
     c.next_id = durable_end(s);
-    c.flash_bytes += SPOOL_BLOCK;
     c.held = spool_record_count(s) - s->replaced + s->doubt.missing;
     for (uint8_t i = 0; i < SPOOL_CLASSES; i++) {
         c.class_done[i] = done_before(s, spool_index_oldest(s->index, i),
                                       larger_u64(hidden, c.class_done[i] + 1));
     }
+    if (code == 0) {
+        code = spool_list_save(s, &c, err);
+    }
+    c.flash_bytes = s->cursor.flash_bytes + SPOOL_BLOCK;
     spool_cursor_write(&c, block);
     if (code == 0) {
         code = s->disk.write(s->disk.data, s->cursor_file,
@@ -144,7 +147,6 @@ int spool_save(struct spool *s, struct err *err)
     }
     s->cursor = c;
     s->cursor_moved = s->counted = s->gave_up = false;
-    spool_list_save(s);
     return 0;
 }
 

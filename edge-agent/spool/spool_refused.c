@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "edge-agent/spool/spool_state.h"
@@ -170,8 +171,8 @@ static uint64_t list_place(uint64_t generation)
 }
 
 /* Appends the runs of held and hidden ids to @out, which holds the head.
- * Returns the id up to which they are complete. */
-static uint64_t put_runs(struct spool *s, struct buf *out)
+ * Returns the id up to which they are complete, which is below @next_id. */
+static uint64_t put_runs(struct spool *s, uint64_t next_id, struct buf *out)
 {
     uint32_t step = 0;
     const struct index_entry *e = spool_index_walk(s->index, &step);
@@ -201,14 +202,14 @@ static uint64_t put_runs(struct spool *s, struct buf *out)
         last = id;
         store_u32(out->data + out->len - 4, (uint32_t)(last - first + 1));
     }
-    return s->cursor.next_id - 1;
+    return next_id - 1;
 }
 
 /* Returns true if the cursor alone might let a start hold an object again. */
-static bool needs_list(const struct spool *s)
+static bool needs_list(const struct spool *s, const struct spool_cursor *cursor)
 {
     for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
-        if (s->newest_left[c] > s->cursor.class_done[c]) {
+        if (s->newest_left[c] > cursor->class_done[c]) {
             return true;
         }
     }
@@ -225,32 +226,49 @@ bool spool_list_prepare(struct spool *s)
             spool_zero(s, s->cursor_file, size, SPOOL_LISTS_END, NULL) == 0);
 }
 
-void spool_list_save(struct spool *s)
+/* The start has held objects again that such a list omits. If the cursor caught
+ * up with it, an old version could be sent again without the newer one. */
+static int erase_early_lists(struct spool *s, struct err *err)
+{
+    for (uint64_t i = 0; i < 2; i++) {
+        int code = s->list_is_early[i]
+                       ? spool_zero(s, s->cursor_file, list_place(i),
+                                    list_place(i) + SPOOL_BLOCK, err)
+                       : 0;
+        if (code != 0) {
+            return code;
+        }
+        s->list_is_early[i] = false;
+    }
+    return 0;
+}
+
+int spool_list_save(struct spool *s, const struct spool_cursor *cursor,
+                    struct err *err)
 {
     static const uint8_t head[LIST_HEAD] = {'G', 'W', 'S', 'H'};
     struct buf b = {0};
     uint64_t through;
     size_t len;
+    int code = erase_early_lists(s, err);
 
-    if (!needs_list(s) || !spool_list_prepare(s)) {
-        return;
+    if (code != 0 || !needs_list(s, cursor) || !spool_list_prepare(s)) {
+        return code;
     }
     buf_append(&b, head, sizeof head);
-    through = put_runs(s, &b);
-    store_u64(b.data + 8, s->cursor.generation);
+    through = put_runs(s, cursor->next_id, &b);
+    store_u64(b.data + 8, cursor->generation);
     store_u64(b.data + 16, through);
     len = mem_round_up(b.len + (b.len < SPOOL_LIST_SLOT), SPOOL_BLOCK);
     store_u32(b.data + 4, crc32c(0, b.data + 8, b.len - 8));
     while (b.len < len) {
         put_u64(&b, 0); /* an empty run ends the list */
     }
-    if (s->disk.write(s->disk.data, s->cursor_file,
-                      list_place(s->cursor.generation), b.data, len,
-                      NULL) == 0) {
-        (void)s->disk.sync(s->disk.data, s->cursor_file, NULL);
-    }
+    code = s->disk.write(s->disk.data, s->cursor_file,
+                         list_place(cursor->generation), b.data, len, err);
     s->cursor.flash_bytes += len;
     buf_free(&b);
+    return code != 0 ? code : s->disk.sync(s->disk.data, s->cursor_file, err);
 }
 
 /* Returns the length of the list at @p, or 0 if it is invalid. */
@@ -285,6 +303,10 @@ static void apply_list(struct spool *s, const uint8_t *p, size_t len)
         if ((id < first || id > last) &&
             (e->lane < SPOOL_WHOLE ||
              id <= s->cursor.lane_done[e->lane - SPOOL_WHOLE])) {
+            /* So each cursor has its own list, and none rests on the slot
+             * that the next list overwrites. */
+            s->newest_left[e->class_id] =
+                larger_u64(s->newest_left[e->class_id], id);
             spool_index_remove(s->index, id);
         }
     }
@@ -309,7 +331,8 @@ void spool_list_load(struct spool *s)
                          ? check_list(p)
                          : 0;
         /* An older cursor would take the list's gaps for lost objects. */
-        if (len > 0 && load_u64(p + 8) <= s->cursor.generation) {
+        s->list_is_early[i] = len > 0 && load_u64(p + 8) > s->cursor.generation;
+        if (len > 0 && !s->list_is_early[i]) {
             apply_list(s, p, len);
         }
         if (len > 0 && load_u64(p + 16) >= s->next_id) {

@@ -6,7 +6,7 @@
  *
  * The cursor cannot pass an object that stays, so a start would hold again all
  * that was delivered after it. At another S3 store, such an object could
- * replace a newer version. To prevent that, the list of held ids is saved after
+ * replace a newer version. To prevent that, the list of held ids is saved with
  * the cursor while any object is refused or hidden (spool_doubt.h), or has been
  * passed by a newer one of its class. A lost list causes repeated deliveries.
  *
@@ -21,7 +21,8 @@
  *          ends them
  *
  * A start ignores the objects that a valid list omits, unless the list is newer
- * than the cursor.
+ * than the cursor; such a list is erased. A list is synced before its cursor is
+ * written, so that write makes both count at once.
  *
  * Threads: the agent's loop.
  */

@@ -139,6 +139,7 @@ struct spool {
     uint64_t next_id;
     /* The highest id of each class that has left since the start. */
     uint64_t newest_left[SPOOL_INDEX_CLASSES];
+    bool list_is_early[2]; /* the start found it without its cursor */
     struct spool_cursor cursor;
     bool cursor_moved;
     bool gave_up;    /* something, since the cursor was written */
@@ -210,9 +211,10 @@ void spool_lane_count(struct spool *s, const struct index_entry *e, int change);
 /* Returns the oldest refused object of a class, or NULL. */
 const struct index_entry *spool_refused_oldest(struct spool *s,
                                                uint8_t class_id);
-/* Saves the list of held ids, if it is needed and the disk takes it. Call it
- * after the cursor was saved. */
-void spool_list_save(struct spool *s);
+/* Saves the list of held ids for @cursor, if it needs one and the disk has room
+ * for lists. That cursor may be written only after this has succeeded. */
+int spool_list_save(struct spool *s, const struct spool_cursor *cursor,
+                    struct err *err);
 /* For a start: removes from the sorted index what the lists show to be done. */
 void spool_list_load(struct spool *s);
 

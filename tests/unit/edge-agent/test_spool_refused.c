@@ -193,6 +193,81 @@ static void a_full_disk_brings_no_delivered_object_back(void **state)
     world_free(w);
 }
 
+/* Object 1 waits. Objects 2 and 3 are versions of a key, and so are 4 and 5.
+ * Only a list can tell that the older one of each pair was delivered. */
+static struct world *deliver_past_a_waiting_object(uint64_t seed)
+{
+    static const uint8_t classes[] = {5, 5, 9, 5, 9};
+    struct world *w = world_new(seed, SPOOL_REFUSE, 100);
+
+    for (size_t i = 0; i < sizeof classes; i++) {
+        assert_int_equal(put_small(w, classes[i]), 0);
+    }
+    assert_int_equal(spool_commit(w->spool, NULL), 0);
+    assert_true(spool_list_prepare(w->spool));
+    spool_drop(w->spool, 2, SPOOL_DELIVERED);
+    spool_drop(w->spool, 3, SPOOL_DELIVERED);
+    return w;
+}
+
+enum mishap { KILL, POWER_CUT, ERROR, MISHAPS };
+
+static void start_again(struct world *w, enum mishap mishap)
+{
+    spool_close(w->spool);
+    if (mishap != KILL) {
+        sim_power_on(w->sim);
+    }
+    w->sim->cut = false;
+    w->sim->cut_at = -1;
+    world_open(w);
+}
+
+static void save_badly(struct world *w, enum mishap mishap, long call)
+{
+    *(mishap == ERROR ? &w->sim->fail_at : &w->sim->cut_at) =
+        w->sim->calls + call;
+    (void)spool_save(w->spool, NULL);
+    start_again(w, mishap);
+}
+
+static void no_version_comes_back_without_the_newer_one(void **state)
+{
+    (void)state;
+    for (long i = 0; i < 4 * MISHAPS; i++) { /* a save has four calls */
+        struct world *w = deliver_past_a_waiting_object((uint64_t)i + 1);
+        struct spool_status st;
+        bool again;
+
+        save_badly(w, (enum mishap)(i / 4), i % 4);
+        again = holds(w, 2);
+        assert_int_equal(holds(w, 3), again);
+        /* The older version may have been sent again by now. */
+        start_again(w, KILL);
+        assert_true(holds(w, 1) && holds(w, 2) == again &&
+                    holds(w, 3) == again);
+        spool_status(w->spool, &st);
+        assert_int_equal(st.counters.damaged_objects, 0);
+        world_free(w);
+    }
+}
+
+static void an_unfinished_save_costs_no_earlier_list(void **state)
+{
+    (void)state;
+    for (long i = 0; i < 4; i++) {
+        struct world *w = deliver_past_a_waiting_object(1);
+
+        assert_int_equal(spool_save(w->spool, NULL), 0);
+        start_again(w, KILL);
+        spool_drop(w->spool, 4, SPOOL_DELIVERED);
+        spool_drop(w->spool, 5, SPOOL_DELIVERED);
+        save_badly(w, KILL, i);
+        assert_true(holds(w, 1) && !holds(w, 2) && holds(w, 4) == holds(w, 5));
+        world_free(w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -201,6 +276,8 @@ int main(void)
         cmocka_unit_test(a_delivery_that_overtook_the_refusal_is_not_repeated),
         cmocka_unit_test(they_give_way_first_and_only_by_the_rule),
         cmocka_unit_test(a_full_disk_brings_no_delivered_object_back),
+        cmocka_unit_test(no_version_comes_back_without_the_newer_one),
+        cmocka_unit_test(an_unfinished_save_costs_no_earlier_list),
     };
 
     log_set_level(LOG_ERROR);
