@@ -178,6 +178,18 @@ static int grow(struct spool *s, struct err *err)
     return code;
 }
 
+/* A spool that filled up under other rules has no segment to move objects into.
+ * Returns a free slot beyond the bound, or SPOOL_NONE. The spool grows by at
+ * most one file for this, however often it is started. */
+static uint32_t borrow_slot(struct spool *s)
+{
+    s->hopeless = 0;
+    if (s->slot_count == s->slot_max) {
+        (void)grow(s, NULL);
+    }
+    return free_slot(s);
+}
+
 /* Finds a slot to write to: one that holds nothing, a new one, or by shedding.
  * Lowers *@slots_max if the disk is fuller than the bound. */
 static int find_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
@@ -185,8 +197,10 @@ static int find_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
 {
     /* Nothing is shed for a record that cannot be written anyway. */
     int code = s->unwritable ? spool_save(s, err) : 0;
+    bool may_borrow = !s->planned;
 
     while (code == 0) {
+        enum spool_shed shed;
         /* Above a bound that was lowered, only shedding gives room. So the
          * spool shrinks by deliveries, and not by its losses. */
         bool over = s->slot_count > s->slot_max && s->shed_slots == 0 &&
@@ -205,9 +219,16 @@ static int find_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
                 *slots_max = s->slot_count;
                 code = 0;
             }
-        } else if (!spool_shed_segment(s, class_id)) {
-            code = err_set(err, ERR_FULL, "the spool is full");
+            continue;
         }
+        shed = spool_shed_segment(s, class_id, may_borrow);
+        if (shed == SHED_NONE) {
+            return err_set(err, ERR_FULL, "the spool is full");
+        }
+        if (shed == SHED_MOVE_FIRST && (*slot = borrow_slot(s)) != SPOOL_NONE) {
+            return 0;
+        }
+        may_borrow &= shed == SHED_SOME;
     }
     return code;
 }
@@ -310,6 +331,7 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
     CHECK(header_len <= sizeof header);
     s->features = choose_features(s, slots_max);
     spool_plan_move(s, slots_max, need, &move);
+    s->planned = true;
     spool_read_forget(s, slot);
     head.moved = move.count > 0;
     head.features = s->features;
@@ -322,6 +344,7 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
     s->slots[slot] = (struct spool_slot){.sequence = head.sequence,
                                          .salt = head.salt,
                                          .awaited = s->slots[slot].awaited,
+                                         .moved = head.moved,
                                          .failures = s->slots[slot].failures};
     s->active = slot;
     s->shed_slots -= s->shed_slots > 0;
@@ -560,7 +583,7 @@ int spool_begin(struct spool *s, size_t key_len, size_t meta_len,
     }
     need = spool_record_size(key_len, meta_len, payload_len);
     while (!spool_may_take(s, class_id, need)) {
-        if (!spool_shed_segment(s, class_id)) {
+        if (spool_shed_segment(s, class_id, true) != SHED_SOME) {
             return err_set(err, ERR_FULL,
                            "the spool is full for priority class %u; its "
                            "remaining space is reserved for other classes",

@@ -19,7 +19,8 @@
  *
  * When the last free segment begins, the objects that are to outlive their
  * neighbours in another one are copied into it, packed tightly. That other one
- * is then free at once, or when its less important objects have been shed.
+ * is then free at once, or when its less important objects have been shed. A
+ * spool that filled up under other rules borrows a segment beyond its bound.
  *
  * So a power cut loses at most what was not acknowledged, and a start needs no
  * more than to read footers. The payload is opaque: who seals it, seals it

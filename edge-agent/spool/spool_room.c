@@ -199,23 +199,12 @@ static void rehearse(struct spool *s, struct order *o,
     o->oldest[c] = next;
 }
 
-bool spool_shed_one(struct spool *s, uint8_t class_id)
+static void shed(struct spool *s, const struct index_entry *e, bool expired)
 {
-    const struct index_entry *e = find_expired(s);
     struct spool_object object;
     struct buf text = {0};
-    bool expired = e != NULL;
-    struct order order;
-    uint64_t id;
+    uint64_t id = e->id;
 
-    if (e == NULL && !s->unsized) {
-        order_init(s, class_id, &order);
-        e = find_victim(s, &order);
-    }
-    if (e == NULL) {
-        return false;
-    }
-    id = e->id;
     if (s->options.shed != NULL) {
         if (spool_get(s, id, &object, &text, NULL) != 0) {
             object = (struct spool_object){.id = id, .class_id = e->class_id};
@@ -226,6 +215,22 @@ bool spool_shed_one(struct spool *s, uint8_t class_id)
     }
     s->expired += expired ? 1 : 0;
     spool_drop(s, id, SPOOL_SHED);
+}
+
+bool spool_shed_one(struct spool *s, uint8_t class_id)
+{
+    const struct index_entry *e = find_expired(s);
+    bool expired = e != NULL;
+    struct order order;
+
+    if (e == NULL && !s->unsized) {
+        order_init(s, class_id, &order);
+        e = find_victim(s, &order);
+    }
+    if (e == NULL) {
+        return false;
+    }
+    shed(s, e, expired);
     return true;
 }
 
@@ -283,51 +288,116 @@ static uint64_t shed_in_vain(const struct spool *s,
     return bytes;
 }
 
-/* Returns how many objects must be shed to free a segment; 0 if none would be
- * freed, or only after much was shed in vain. That happens if the spool filled
- * up under other rules, so that no move has prepared a segment. */
-static size_t cost_of_segment(struct spool *s, uint8_t class_id)
+/* What it takes to free a segment by shedding objects in their order. */
+struct cost {
+    uint32_t slot;   /* that becomes free; SPOOL_NONE if none does */
+    size_t count;    /* of the objects */
+    bool unprepared; /* a move would spare many of them */
+};
+
+static struct cost cost_of_segment(struct spool *s, uint8_t class_id)
 {
     struct spool_slot *slots =
         mem_dup(s->slots, s->slot_count * sizeof slots[0]);
+    struct cost cost = {.slot = SPOOL_NONE};
     const struct index_entry *e;
     struct order order;
-    size_t count = 0;
-    bool freed = false;
+    uint64_t last = 0;
 
     order_init(s, class_id, &order);
-    while (!freed && (e = order_first(s, &order)) != NULL) {
+    while (cost.slot == SPOOL_NONE && (e = order_first(s, &order)) != NULL) {
         uint32_t slot;
         rehearse(s, &order, e, slots);
         slot = lightest(s, slots, e);
-        freed = slot != SPOOL_NONE && slots[slot].live == 0;
-        count++;
+        if (slot != SPOOL_NONE && slots[slot].live == 0) {
+            cost.slot = slot;
+        }
+        cost.count++;
+        last = e->stored_size;
     }
     /* The last object may be a large one, which can only go as a whole. */
-    freed = freed && shed_in_vain(s, slots) <=
-                         (uint64_t)IN_VAIN_MAX * s->segment + e->stored_size;
+    cost.unprepared =
+        shed_in_vain(s, slots) > (uint64_t)IN_VAIN_MAX * s->segment + last;
     free(slots);
-    return freed ? count : 0;
+    return cost;
 }
 
-bool spool_shed_segment(struct spool *s, uint8_t class_id)
+/* Sheds those objects of the order that have a record in @slot. */
+static void shed_slot(struct spool *s, uint8_t class_id, uint32_t slot)
 {
-    size_t count = 1;
-    uint32_t used = spool_slots_used(s);
+    struct spool_slot *slots =
+        mem_dup(s->slots, s->slot_count * sizeof slots[0]);
+    uint64_t *ids = mem_calloc(slots[slot].live, sizeof ids[0]);
+    const struct index_entry *e;
+    struct order order;
+    size_t count = 0;
 
-    if (find_expired(s) == NULL) {
-        if (s->unsized || s->slot_count == 0 ||
-            (s->hopeless >> class_id & 1) != 0) {
-            return false;
+    order_init(s, class_id, &order);
+    while (slots[slot].live > 0 && (e = order_first(s, &order)) != NULL) {
+        uint32_t live = slots[slot].live;
+        rehearse(s, &order, e, slots);
+        if (slots[slot].live < live) {
+            ids[count++] = e->id;
         }
-        count = cost_of_segment(s, class_id);
-        s->hopeless |= count == 0 ? 1u << class_id : 0;
     }
     for (size_t i = 0; i < count; i++) {
-        (void)spool_shed_one(s, class_id);
+        shed(s, spool_index_get(s->index, ids[i]), false);
+    }
+    free(ids);
+    free(slots);
+}
+
+/* Objects go in their order, but only IN_VAIN_MAX segments' worth of them. The
+ * others stay unless they are in the segment, because dropping them would save
+ * none of its objects. */
+static void pay(struct spool *s, uint8_t class_id, const struct cost *cost)
+{
+    uint64_t bytes = 0;
+    bool refused = false;
+
+    for (size_t i = 0; i < cost->count; i++) {
+        const struct index_entry *e;
+        struct order order;
+
+        order_init(s, class_id, &order);
+        e = find_victim(s, &order);
+        /* The rehearsal knows nothing of refusals, so it must be repeated. */
+        if (e == NULL || (refused && e->refusal == 0)) {
+            return;
+        }
+        refused = e->refusal != 0;
+        if (!refused && bytes > (uint64_t)IN_VAIN_MAX * s->segment) {
+            shed_slot(s, class_id, cost->slot);
+            return;
+        }
+        bytes += SPOOL_RECORD + (uint64_t)e->stored_size;
+        shed(s, e, false);
+    }
+}
+
+enum spool_shed spool_shed_segment(struct spool *s, uint8_t class_id,
+                                   bool can_move)
+{
+    const struct index_entry *expired = find_expired(s);
+    uint32_t used = spool_slots_used(s);
+
+    if (expired != NULL) {
+        shed(s, expired, true);
+    } else if (s->unsized || s->slot_count == 0 ||
+               (s->hopeless >> class_id & 1) != 0) {
+        return SHED_NONE;
+    } else {
+        struct cost cost = cost_of_segment(s, class_id);
+        bool waits = can_move && cost.unprepared;
+
+        if (waits || cost.slot == SPOOL_NONE) {
+            s->hopeless |= 1u << class_id;
+            return waits ? SHED_MOVE_FIRST : SHED_NONE;
+        }
+        pay(s, class_id, &cost);
     }
     s->shed_slots += used - spool_slots_used(s);
-    return count > 0;
+    return SHED_SOME;
 }
 
 /* ---- what is reserved ---- */
@@ -462,6 +532,25 @@ static void pack_more(struct spool *s, const struct order *o,
     }
 }
 
+/* Returns true if it pays to rewrite @slot without the lower class that a
+ * rehearsal has taken from it. Large records are rewritten only once, or a
+ * stream of the lower class would carry them from segment to segment for ever.
+ */
+static bool is_worth_purging(const struct spool *s,
+                             const struct spool_slot *slots, uint32_t slot)
+{
+    uint64_t gain = s->slots[slot].weight - slots[slot].weight;
+
+    if (s->rules.when_full != SPOOL_LOWEST) {
+        return false;
+    }
+    if (has_small_records(&slots[slot])) {
+        return gain >= s->segment / PURGE_SHARE;
+    }
+    return !slots[slot].moved && gain >= PACK_GAIN_MIN &&
+           slots[slot].weight < s->segment;
+}
+
 /* Returns true if the rehearsal has just taken a noticeable share from the
  * segment of @e, and has left only objects of higher priority there. */
 static bool is_purged(struct spool *s, struct order *o,
@@ -473,10 +562,7 @@ static bool is_purged(struct spool *s, struct order *o,
     uint32_t step = 0;
 
     if (o->purges == PURGE_TRIES || (s->features & SPOOL_FEATURE_TAILS) == 0 ||
-        s->rules.when_full != SPOOL_LOWEST ||
-        !has_small_records(&slots[e->slot]) ||
-        slots[e->slot].weight + s->segment / PURGE_SHARE >
-            s->slots[e->slot].weight) {
+        !is_worth_purging(s, slots, e->slot)) {
         return false;
     }
     o->purges++;
@@ -742,5 +828,6 @@ void spool_set_rules(struct spool *s, const struct spool_rules *rules)
     if (resize) {
         spool_set_size(s);
     }
+    s->planned = false;
     s->hopeless = 0;
 }

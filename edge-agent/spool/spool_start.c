@@ -193,7 +193,7 @@ static int read_head(struct spool *s, uint32_t slot, uint8_t *block,
         s->slots[slot].sequence = f->sequence = head.sequence;
         s->slots[slot].salt = head.salt;
         f->slot = slot;
-        f->moved = head.moved;
+        s->slots[slot].moved = f->moved = head.moved;
         f->cut = cut;
         f->tails = (head.features & SPOOL_FEATURE_TAILS) != 0;
         f->first_at = (uint32_t)spool_head_size(head.header_len);

@@ -18,6 +18,7 @@ struct spool_slot {
     uint64_t weight; /* of those: about the bytes that moving them takes */
     uint32_t open_parts; /* those of the records that open uploads hold */
     uint32_t awaited;    /* records that open streams have yet to read */
+    bool moved;          /* it begins with moved objects */
     bool confirmed; /* at the start: a later round follows its moved objects */
     bool flawed;    /* a part could not be read: see spool_doubt.h */
     bool pinned;    /* it is held for the objects that it may hide */
@@ -82,6 +83,7 @@ struct spool {
     uint64_t expired;
     uint64_t promised; /* the sum over the open uploads */
     bool unsized; /* the record that room is made for is of such an upload */
+    bool planned; /* a segment has begun since the rules were set */
     unsigned hopeless; /* a bit for each class that can free no segment now */
     struct spool_index *index;
     struct spool_slot *slots;
@@ -233,10 +235,15 @@ bool spool_can_move(uint64_t stored_size);
 /* Of an object's own record; of a part of an object of @stored_size bytes. */
 uint64_t spool_weight(const struct index_entry *e);
 uint64_t spool_part_weight(const struct spool_part *p, uint64_t stored_size);
+enum spool_shed {
+    SHED_SOME,
+    SHED_NONE, /* those that give way to this class would free no segment */
+    SHED_MOVE_FIRST, /* none: the spool filled up under other rules */
+};
 /* Sheds an expired object, or as many as it takes to free a segment. Returns
- * false, with nothing shed, if those that give way to this class would not, or
- * only at the cost of several other segments' objects. */
-bool spool_shed_segment(struct spool *s, uint8_t class_id);
+ * SHED_MOVE_FIRST only with @can_move. */
+enum spool_shed spool_shed_segment(struct spool *s, uint8_t class_id,
+                                   bool can_move);
 /* Call when a segment is about to begin; @slots_max is how many there can be.
  * If it is the last free one, *@out receives the objects to move into it so
  * that others can be freed later. They leave @room bytes. The caller frees

@@ -146,42 +146,128 @@ static void nothing_is_shed_in_vain(void **state)
     world_free(w);
 }
 
-/* The spool filled up under another rule, so nothing has moved out of its
- * segments, and none is free. Only the newest has a single class. */
-static void an_unprepared_spool_keeps_its_lower_class(void **state)
+#define LARGE 60000 /* 17 fill a segment */
+
+/* Puts an object, which must be accepted. Returns how many it has cost. */
+static unsigned cost_of_put(struct world *w, uint8_t class_id)
 {
-    static const struct {
-        enum spool_full when_full;
-        uint8_t segments, reserved, class_id;
-    } rows[] = {{SPOOL_LOWEST, 8, 0, 9},
-                {SPOOL_LOWEST, 4, 0, 9},
-                {SPOOL_OLDEST, 8, 20, 1}};
+    unsigned before = w->sheds;
+
+    assert_int_equal(put_reading(w, class_id, LARGE, true), 0);
+    return w->sheds - before;
+}
+
+/* Class 1 has less than half of each segment. */
+static void a_small_lower_class_gives_way_bit_by_bit(void **state)
+{
+    struct world *w = world_new(1, SPOOL_LOWEST, 10);
+    uint64_t high = 0;
 
     (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct world *w = world_new(1, SPOOL_REFUSE, 8);
-        struct spool_rules rules = {
-            .max_bytes = rows[i].segments * SPOOL_SEGMENT,
-            .max_objects = w->options.max_objects,
-            .when_full = rows[i].when_full,
-            .priority = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9},
-            .reserved[9] = rows[i].reserved};
-        world_open(w);
-        for (unsigned n = 0; n < 8 * 17; n++) { /* 17 fill a segment */
-            uint8_t class_id = n % 5 == 0 && n < 7 * 17 ? 9 : 1;
-            assert_int_equal(put_reading(w, class_id, 60000, true), 0);
+    world_open(w);
+    for (unsigned n = 0; n < 400; n++) {
+        uint8_t class_id = n % 5 < 2 ? 1 : 9;
+        unsigned before = w->sheds;
+        int code = put_reading(w, class_id, LARGE, true);
+
+        /* Later, class 9 fills the spool, and leaves no room for class 1. */
+        assert_true(code == 0 || (class_id == 1 && n >= 200));
+        assert_in_range(w->sheds - before, 0, n < 200 ? 17 : 3 * 17);
+        high += class_id == 9;
+        if (n < 200) {
+            assert_int_equal(status_of(w).class_objects[9], high);
         }
-        assert_int_equal(spool_end_segment(w->spool, NULL), 0);
-        spool_set_rules(w->spool, &rules);
-        assert_int_equal(put_reading(w, rows[i].class_id, 60000, true),
-                         ERR_FULL);
-        assert_int_equal(w->sheds, 0);
-        deliver(w, 5 * 17, true);
-        for (int n = 0; n < 100; n++) {
-            assert_int_equal(put_reading(w, rows[i].class_id, 60000, true), 0);
+    }
+    assert_int_equal(status_of(w).segments, 10);
+    /* The files were also zeroed once. */
+    assert_true(spool_flash_bytes(w->spool) <
+                2 * 400 * LARGE + 10 * SPOOL_SEGMENT);
+    world_free(w);
+}
+
+static void a_stream_of_the_lower_class_moves_the_higher_one_once(void **state)
+{
+    struct world *w = world_new(1, SPOOL_LOWEST, 4);
+
+    (void)state;
+    world_open(w);
+    for (unsigned n = 0; n < 200; n++) {
+        (void)put_reading(w, n < 4 * 17 && n % 5 > 0 ? 9 : 1, LARGE, true);
+        if (n == 75) {
+            spool_close(w->spool);
+            world_open(w);
         }
+    }
+    assert_true(spool_flash_bytes(w->spool) < 3 * 4 * SPOOL_SEGMENT);
+    world_free(w);
+}
+
+/* The spool fills up under the rule "refuse", so nothing moves out of its eight
+ * segments, and none is free. Each has 3 or 4 objects of class 9, 28 in all. */
+static struct world *unprepared(enum spool_full when_full, unsigned segments,
+                                uint8_t reserved)
+{
+    struct world *w = world_new(1, SPOOL_REFUSE, 8);
+    struct spool_rules rules = {.max_bytes = segments * SPOOL_SEGMENT,
+                                .max_objects = w->options.max_objects,
+                                .when_full = when_full,
+                                .priority = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9},
+                                .reserved[9] = reserved};
+
+    world_open(w);
+    for (unsigned n = 0; n < 8 * 17; n++) {
+        assert_int_equal(cost_of_put(w, n % 5 == 0 ? 9 : 1), 0);
+    }
+    assert_int_equal(spool_end_segment(w->spool, NULL), 0);
+    spool_set_rules(w->spool, &rules);
+    return w;
+}
+
+static void an_unprepared_spool_borrows_one_segment(void **state)
+{
+    (void)state;
+    for (uint8_t class_id = 1; class_id <= 9; class_id += 4) {
+        struct world *w = unprepared(SPOOL_LOWEST, 8, 0);
+
+        for (int n = 0; n < 60; n++) {
+            assert_in_range(cost_of_put(w, class_id), 0, 2 * 17);
+        }
+        assert_int_equal(status_of(w).class_objects[9],
+                         class_id == 9 ? 88 : 28);
+        assert_int_equal(status_of(w).segments, 9);
         world_free(w);
     }
+}
+
+/* It is above a lowered bound, or its disk is full. */
+static void a_spool_that_cannot_borrow_loses_little(void **state)
+{
+    (void)state;
+    for (unsigned segments = 4; segments <= 8; segments += 4) {
+        struct world *w = unprepared(SPOOL_LOWEST, segments, 0);
+
+        w->sim->size_max = segments == 8 ? 1 : 0;
+        for (int n = 0; n < 40; n++) {
+            assert_in_range(cost_of_put(w, 9), 0, 3 * 17);
+        }
+        assert_int_equal(status_of(w).class_objects[9], 28 - 4 + 40);
+        assert_int_equal(status_of(w).segments, 8);
+        world_free(w);
+    }
+}
+
+static void a_late_reserve_waits_for_deliveries(void **state)
+{
+    struct world *w = unprepared(SPOOL_OLDEST, 8, 40);
+
+    (void)state;
+    assert_int_equal(put_reading(w, 1, LARGE, true), ERR_FULL);
+    assert_int_equal(w->sheds, 0);
+    deliver(w, 5 * 17, true);
+    for (int n = 0; n < 100; n++) {
+        (void)cost_of_put(w, 1);
+    }
+    world_free(w);
 }
 
 static bool has_moved(const struct world *w)
@@ -363,7 +449,11 @@ int main(void)
         cmocka_unit_test(every_alarm_is_kept_and_the_spool_stays_full),
         cmocka_unit_test(small_readings_are_packed_before_any_is_refused),
         cmocka_unit_test(nothing_is_shed_in_vain),
-        cmocka_unit_test(an_unprepared_spool_keeps_its_lower_class),
+        cmocka_unit_test(a_small_lower_class_gives_way_bit_by_bit),
+        cmocka_unit_test(a_stream_of_the_lower_class_moves_the_higher_one_once),
+        cmocka_unit_test(an_unprepared_spool_borrows_one_segment),
+        cmocka_unit_test(a_spool_that_cannot_borrow_loses_little),
+        cmocka_unit_test(a_late_reserve_waits_for_deliveries),
         cmocka_unit_test(a_move_survives_cuts_kills_and_failures),
         cmocka_unit_test(a_stream_follows_an_object_that_moves),
         cmocka_unit_test(a_read_only_disk_is_read_and_nothing_is_shed),
