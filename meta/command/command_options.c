@@ -99,7 +99,7 @@ static const struct option options[] = {
            .only = {COMMAND_FETCH_ASK}),
     OPTION(95, "replaces", replaces, META_FORMAT_REPLACES,
            {FIELD_DIGEST(replaces, META_RECORD_DIGEST)},
-           {COMMAND_BUCKET_CONFIG, COMMAND_AUDIT_APPEND}),
+           {COMMAND_BUCKET_CONFIG, COMMAND_AUDIT_APPEND, COMMAND_PART_PUT}),
     OPTION(254, "session", session.len, META_FORMAT_LOCKS,
            {FIELD_REST(session, 1, META_SESSION_MAX)}),
     OPTION(255, "actor", actor.p, 1, {FIELD_REST(actor, 0, META_TAGS_MAX)}),

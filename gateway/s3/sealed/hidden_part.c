@@ -9,6 +9,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/sealed/envelope.h"
 #include "meta/meta.h"
+#include "meta/tables/buckets/command_record.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/usage/meta_limit.h"
 #include "store/documents/s3_xml.h"
@@ -124,6 +125,7 @@ static int name_anew(struct request *r, const uint8_t id[META_UPLOAD_ID],
             .content = command_content(&m->content), .etag = bytes_of(m->etag),
             .check = bytes_of(sse_unsalted(part->check)),
             .time_ms = r->time_ms);
+    command_config_replaces(&command, bytes_of(part->etag));
     rc = meta_propose_within(r->store->meta, r->bucket, r->key, &command, NULL,
                              err);
     buf_free(&command);
@@ -159,7 +161,8 @@ static int store_anew(struct request *r, const uint8_t id[META_UPLOAD_ID],
     return rc;
 }
 
-/* A part that was replaced meanwhile is left to apply, which refuses it. */
+/* A part that is replaced before or while it is copied stays as it is then. The
+ * completion's apply accepts it only if it has the wanted bytes. */
 static int reveal(struct request *r, const uint8_t id[META_UPLOAD_ID],
                   const struct s3_wanted_part *wanted, struct err *err)
 {
@@ -172,7 +175,7 @@ static int reveal(struct request *r, const uint8_t id[META_UPLOAD_ID],
         rc = store_anew(r, id, part, err);
     }
     free_part(part);
-    return rc;
+    return rc == ERR_PRECONDITION ? 0 : rc;
 }
 
 /* The object's beginning may be missing because a completion has just ended the

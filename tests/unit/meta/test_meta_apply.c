@@ -532,6 +532,35 @@ static void parts_are_joined_in_order_and_the_rest_is_garbage(void **state)
     base_close(&b);
 }
 
+static int part_instead_of(struct base *b, const char *old, uint64_t run)
+{
+    uint8_t manifest[RANDOM_MANIFEST_SIZE];
+    struct meta_content c = run_content(run, manifest);
+
+    COMMAND(&b->command, PART_PUT, .upload = up1, .number = 1,
+            .content = command_content(&c), .etag = BYTES("anew"),
+            .time_ms = 5);
+    command_config_replaces(&b->command, bytes_of(old));
+    return go(b);
+}
+
+static void a_part_that_is_stored_anew_undoes_no_newer_one(void **state)
+{
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    bucket_create(&b, "b");
+    assert_int_equal(upload_create(&b, up1), 0);
+    assert_int_equal(part_instead_of(&b, "older", 1), ERR_PRECONDITION);
+    assert_int_equal(part(&b, up1, 1, 2, 500, "newer"), 0);
+    assert_int_equal(part_instead_of(&b, "older", 3), ERR_PRECONDITION);
+    assert_int_equal(garbage(&b), 0);
+    assert_int_equal(part_instead_of(&b, "newer", 4), 0);
+    assert_int_equal(garbage(&b), 1);
+    base_close(&b);
+}
+
 static void wrong_lists_of_parts_are_refused(void **state)
 {
     struct base b;
@@ -715,6 +744,7 @@ int main(void)
         cmocka_unit_test(ids_of_garbage_are_never_used_again),
         cmocka_unit_test(inline_and_empty_objects_leave_no_garbage),
         cmocka_unit_test(parts_are_joined_in_order_and_the_rest_is_garbage),
+        cmocka_unit_test(a_part_that_is_stored_anew_undoes_no_newer_one),
         cmocka_unit_test(wrong_lists_of_parts_are_refused),
         cmocka_unit_test(an_aborted_upload_leaves_only_garbage),
         cmocka_unit_test(a_multipart_object_is_copied_without_its_parts),
