@@ -399,15 +399,20 @@ void sse_etag(const struct sse *s, const uint8_t md5[16], char etag[33])
 
 /* ---- hidden parts ---- */
 
+/* The version 0 stands for a key of zeros, which leaves only the part's salt
+ * secret. A server without a root key has nothing better. */
 int sse_make_hidden(struct store *store, bool wait, struct sse **out,
                     struct err *err)
 {
-    uint8_t key[AEAD_KEY];
+    uint8_t key[AEAD_KEY] = {0};
     uint32_t number = 0;
     struct sse *s;
-    int rc =
-        master_keys_derive_own(store, &number, wait, HIDDEN_INFO, key, err);
+    int rc = 0;
 
+    if (master_keys_has_root(store)) {
+        rc =
+            master_keys_derive_own(store, &number, wait, HIDDEN_INFO, key, err);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -448,17 +453,20 @@ int sse_hidden_key(struct store *store, const char *stored_etag,
                    const char *check, uint8_t out[AEAD_KEY], struct err *err)
 {
     const char *mark = strchr(stored_etag, HIDDEN_MARK);
-    uint8_t key[AEAD_KEY];
+    uint8_t key[AEAD_KEY] = {0};
     uint64_t value;
     uint32_t number;
-    int rc;
+    int rc = 0;
 
     CHECK(mark != NULL);
-    if (!text_u64(mark + 1, &value) || value == 0 || value > UINT32_MAX) {
+    if (!text_u64(mark + 1, &value) || value > UINT32_MAX) {
         return err_set(err, ERR_CORRUPT, "its ETag names no master key");
     }
     number = (uint32_t)value;
-    rc = master_keys_derive_own(store, &number, true, HIDDEN_INFO, key, err);
+    if (number != 0) {
+        rc =
+            master_keys_derive_own(store, &number, true, HIDDEN_INFO, key, err);
+    }
     if (rc == 0 && !sse_part_key(key, check, out)) {
         rc = err_set(err, ERR_CORRUPT, "its salt is missing");
     }

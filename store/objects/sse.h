@@ -21,7 +21,8 @@
  * only until that is completed (gateway/s3/sealed/hidden_part.h). In place of a
  * data key it has the key that a version of the master key "s3" gives for the
  * info "godwit hidden part 1". The catalogue appends ":" and that version's
- * number to the part's ETag.
+ * number to the part's ETag. A server without a root key uses a key of zeros,
+ * and the number 0.
  *
  * The object's attributes (s3_attrs.h) record the encryption. Clients never see
  * those that begin with "godwit-". For SSE-S3 and SSE-KMS the attributes are:

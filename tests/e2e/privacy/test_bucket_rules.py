@@ -651,6 +651,18 @@ def test_sealed_parts_may_come_in_any_order(make_server, bucket_of, tmp_path, fi
     server.verify()
 
 
+def test_sealed_parts_need_no_root_key(make_server, bucket_of, tmp_path):
+    server = make_server("--part-min", "1", "--master-key", "none")
+    raw, bucket, rest = server.raw(), bucket_of(server), os.urandom(200_000)
+    demand_end_to_end(server, bucket, tmp_path)
+    upload = create(raw, bucket, "sealed/k")
+    send_part(raw, bucket, upload, 2, rest)
+    assert not files_holding(server.data, [rest[:64]])
+    send_part(raw, bucket, upload, 1, AGE_FILE)
+    assert complete(raw, bucket, "sealed/k", upload, [(1, etag(AGE_FILE)), (2, etag(rest))]).status == 200
+    assert raw.request("GET", bucket, "sealed/k").body == AGE_FILE + rest
+
+
 def test_a_sealed_object_is_recognized_however_it_came(raw, server, bucket, tmp_path):
     def upload(key, headers):
         upload_id = create(raw, bucket, key, headers)
