@@ -31,7 +31,8 @@ static bool page_has(const struct s3_page *page, const char *name)
 }
 
 /* @name is a key, or a folder with its '/'. It is mostly the first entry with
- * its prefix, but not every store lists in the order of names. */
+ * its prefix, but rclone lists by age. A write can then move an entry from one
+ * page to another, so the search begins anew with full pages. */
 static int find_name(const struct objects *b, const char *name,
                      enum spelling *out, struct err *err)
 {
@@ -50,9 +51,9 @@ static int find_name(const struct objects *b, const char *name,
         s3_page_free(&page);
         page = next;
         found = page_has(&page, name);
-        l.token = page.next;
+        l.token = l.max_keys == 1 ? NULL : page.next;
         l.max_keys = 0;
-    } while (rc == 0 && !found && l.token != NULL);
+    } while (rc == 0 && !found && page.next != NULL);
     s3_page_free(&page);
     free(prefix);
     *out = found ? SPELLING_OWN : SPELLING_OTHER;

@@ -72,6 +72,25 @@ class ShowsBothSteps(IgnoresCase):
         return super().answer(request)
 
 
+class OldestFirst(Other):
+    """Like rclone, it lists by age. The key "a b" is the oldest on a first page, and is replaced before the second."""
+
+    def rewrite(self, request, headers):
+        if request.query.pop("continuation-token", None):
+            request.query["start-after"] = "a b"
+        elif request.query.get("max-keys") == "1":
+            request.query["start-after"] = "a"
+
+
+def test_a_key_is_found_in_a_listing_whose_order_changes_between_pages(t):
+    t.write("a")
+    for key in "a", "a b", "a c":
+        assert t.raw.put(t.bucket, key, b"old").status == 200
+    with OldestFirst(t) as store:
+        t.server.cli("mv", str(t.dir / "a"), f"{t.url}/a", "--endpoint", store.url)
+    assert t.files() == []
+
+
 @pytest.mark.parametrize("names", [("a", "A"), ("d/a", "D/a")])
 def test_a_later_move_does_not_replace_an_earlier_one(t, names):
     t.write(*names)
