@@ -102,7 +102,7 @@ def seaweedfs(program: str) -> Iterator[OtherStore]:
         with running([program, "server", "-ip=127.0.0.1", "-dir=.", "-s3", "-s3.config=s3.json",
                       "-s3.port.iceberg=0", f"-s3.localSocket={folder}/s3.sock",
                       f"-filer.localSocket={folder}/filer.sock", "-master.telemetry=false",
-                      "-master.volumeSizeLimitMB=64", "-volume.max=200",
+                      "-master.volumeSizeLimitMB=64", "-volume.max=1000",  # Each bucket takes seven volumes.
                       *(f"-{name}={port}" for name, port in ports.items())],
                      folder, ports["s3.port"]) as store:
             yield store
