@@ -10,6 +10,7 @@ const STS = "2011-06-15";
 const SESSION_SECONDS = 12 * 3600; // as long as GetSessionToken gives
 const PATIENCE_MS = 15000; // with a server that took the question
 const ATTEMPTS = 4;
+const SLOW_MS = 3000; // A page shows a failure that took this long.
 const PAUSE_MAX_MS = 30000;
 const OVER = ["ExpiredToken", "InvalidToken", "InvalidAccessKeyId"];
 
@@ -197,12 +198,14 @@ export function failed(reply, body) {
 // @tell the user and be stopped, waits for as long as the server is away.
 export async function retrying({ signal, tell }, attempt) {
   for (let tried = 1; ; tried++) {
+    const began = Date.now();
     try {
       return await attempt();
     } catch (error) {
       const isAway = [0, 429, 502, 503, 504].includes(error.status);
       const mayPass = isAway || [408, 500].includes(error.status) || error.code === "RequestTimeout";
       if (!mayPass || tried >= ATTEMPTS && !(tell && isAway)) throw error;
+      if (!tell && Date.now() - began > SLOW_MS) throw error;
     }
     tell?.("Waiting for the server…");
     await new Promise((wake) => {

@@ -118,6 +118,21 @@ def test_only_failures_that_may_pass_are_retried(page):
         });""", cases) == [count for _, _, count in cases]
 
 
+def test_a_read_that_was_slow_to_fail_is_not_repeated(page):
+    """A cluster without a majority waits for a leader before each refusal."""
+    assert page.driver.execute_async_script("""
+        const [done] = arguments, now = Date.now;
+        let count = 0;
+        import("/-/console/api.js").then(({ retrying }) => retrying({}, async () => {
+            count++;
+            Date.now = () => now() + count * 5000;
+            throw { status: 503 };
+        })).catch(() => {
+            Date.now = now;
+            done(count);
+        });""") == 1
+
+
 def test_an_upload_goes_on_when_the_network_is_back_and_can_be_stopped_meanwhile(page, store, tmp):
     store.cli("mb", "s3://shaky")
     page.go("#/objects/shaky")

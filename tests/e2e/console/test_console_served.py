@@ -41,7 +41,7 @@ def test_every_file_is_served_packed_and_small(store):
         again = get(store, f"/-/console/{name}",
                     **{"If-None-Match": reply.headers["ETag"]})
         assert again.status == 304
-    assert total <= 358_000
+    assert total <= 358_200
     for path in "/-/console/../control", "/-/console/x", "/-/consoles":
         assert get(store, path).status == 404
 
