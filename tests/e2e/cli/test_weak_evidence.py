@@ -91,6 +91,29 @@ def test_a_key_is_found_in_a_listing_whose_order_changes_between_pages(t):
     assert t.files() == []
 
 
+class TwoTimes(Other):
+    """Like rclone for an upload in parts, it dates an object differently in a HEAD and in a listing."""
+
+    def __init__(self, t, is_rewritten):
+        self.is_rewritten = is_rewritten
+        super().__init__(t)
+
+    def edit(self, request, headers, body):
+        if "last-modified" in headers:
+            headers["last-modified"] = "Wed, 01 Jan 2020 00:00:00 GMT"
+        if self.is_rewritten and ("GET", "a") in self.asked:
+            return re.sub(rb"<LastModified>[^<]*", b"<LastModified>2021-01-01T00:00:00.000Z", body)
+        return body
+
+
+@pytest.mark.parametrize("is_rewritten", [False, True])
+def test_a_listed_time_is_compared_with_a_listed_time(t, is_rewritten):
+    t.put("a")
+    with TwoTimes(t, is_rewritten) as store:
+        done = t.server.cli("mv", "-r", t.url, str(t.dir), "--endpoint", store.url, check=False)
+    assert (done.returncode, t.keys()) == ((1, ["a"]) if is_rewritten else (0, [])), done.stderr
+
+
 @pytest.mark.parametrize("names", [("a", "A"), ("d/a", "D/a")])
 def test_a_later_move_does_not_replace_an_earlier_one(t, names):
     t.write(*names)
