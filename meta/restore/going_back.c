@@ -550,7 +550,8 @@ int going_back_judge(const struct going_back *g, bool incomplete,
             "--until: the server that wrote this copy had a clock that was set "
             "back, or behind the other servers', so that time may mean two "
             "states: check what --dry-run lists, and add --incomplete if that "
-            "is the state that you want");
+            "is the state that you want. If that was one server of a cluster, "
+            "use only the mirrors of other servers");
     }
     if (!incomplete && g->window == WINDOW_HAS_GAP) {
         return err_set(

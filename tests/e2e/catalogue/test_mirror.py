@@ -406,6 +406,7 @@ def test_a_base_from_a_clock_that_is_behind_does_not_pass_for_an_earlier_state(s
     s.stop()
     said = restore(s, "--force", "--until", before)
     assert said.returncode == 1 and "clock that was set back" in said.stderr, said
+    assert said.stderr.endswith("use only the mirrors of other servers\n")
     said = restore(s, "--force", "--until", before, "--incomplete")
     assert said.returncode == 0 and "clock was wrong" in said.stdout, said
     assert_has(s.start(), bodies)
