@@ -786,9 +786,7 @@ static int start(struct agent *a, const struct agent_config *given,
     }
     if (code == 0) {
         state_files_repair(c->data);
-        code = flags_settle_recipients(c, err);
-    }
-    if (code == 0) {
+        flags_warn_of_recipients(c);
         code = flags_guard(c, &a->token, err);
     }
     if (code == 0) {

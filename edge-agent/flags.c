@@ -5,7 +5,6 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/files/fs.h"
 #include "base/files/text_file.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -16,7 +15,6 @@
 
 #define TOKEN_MAX 256
 #define TOKEN_MIN 16
-#define CHECKED "recipients-checked"
 
 /* Flags win over the file that one of them names, so they are read twice. */
 int flags_read(struct agent_config *c, int argc, char **argv, int *rest,
@@ -45,30 +43,16 @@ int flags_read(struct agent_config *c, int argc, char **argv, int *rest,
                      : code;
 }
 
-/* Replacing the file's recipients could lock an owner out, and adding to them
- * could let a withdrawn key read on. But a device that has added them since an
- * earlier release must go on collecting. */
-int flags_settle_recipients(const struct agent_config *c, struct err *err)
+/* Replacing the file's recipients could lock an owner out, and a refusal would
+ * stop devices that are set up in this way on purpose. */
+void flags_warn_of_recipients(const struct agent_config *c)
 {
-    static const char why[] =
-        "--recipient leaves out a recipient of --config; name all recipients "
-        "in the file, and remove the flag";
-    bool checked = fs_has(c->data, CHECKED);
-    char *path;
-
-    if (c->recipients_differ && (checked || !fs_has(c->data, "spool"))) {
-        return err_set(err, ERR_BAD_INPUT, "%s", why);
-    }
     if (c->recipients_differ) {
-        log_line(LOG_WARN, "sealing for both, as earlier releases did", "why",
-                 why, NULL);
-    } else if (!checked) {
-        path = agent_path(c->data, CHECKED);
-        (void)fs_write(path, "", 0, 0600,
-                       NULL); /* the next start tries again */
-        free(path);
+        log_line(LOG_WARN,
+                 "sealing for both --recipient and the recipients of --config; "
+                 "to withdraw a key, remove it from the file",
+                 NULL);
     }
-    return 0;
 }
 
 int flags_when_full(const char *text, enum spool_full *out, struct err *err)

@@ -631,23 +631,14 @@ def test_a_refusal_is_read_after_the_whole_body(make_agent):
 
 
 def test_a_flag_neither_drops_nor_keeps_a_recipient_of_the_file_in_silence(make_agent, tmp_path):
-    def refused(data):
-        out = subprocess.run([*a.arguments(), "--data", data], capture_output=True, text=True, timeout=20)
-        return out.returncode == 2 and "leaves out a recipient of --config" in out.stderr
-
-    a, config = make_agent(), tmp_path / "edge.conf"
-    a.stop()
     other = re.search("age1[a-z0-9]+", subprocess.check_output(
         [edge_agent.GODWIT, "identity", "create", "--output", str(tmp_path / "other")], text=True))[0]
+    config = tmp_path / "edge.conf"
     config.write_text(f"recipient = {other}\n")
-    a.flags = ["--config", str(config)]
-    assert refused(a.data) and refused(str(tmp_path / "new"))
-    os.remove(os.path.join(a.data, "recipients-checked"))  # Release 0.7.0 did not write it.
-    for flags in [], [], ["--recipient", other]:
-        a.flags += flags
-        a.start()
+    a = make_agent("--config", str(config))
+    for flags in ["--recipient", other], []:
         assert set(a.status()["recipients"]) == {a.recipient, other}
         a.stop()
+        a.flags = ["--config", str(config), *flags]
+        a.start()
     assert a.text().count("sealing for both") == 2
-    a.flags = ["--config", str(config)]
-    assert refused(a.data)
