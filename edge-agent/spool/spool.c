@@ -312,7 +312,8 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
     size_t header_len = 0;
     struct spool_head head;
     struct spool_move move;
-    uint32_t slot = SPOOL_NONE, slots_max = s->slot_max;
+    uint32_t slot = SPOOL_NONE, slots_max = s->slot_max, used;
+    bool above;
     int file;
     int code = take_slot(s, class_id, &slots_max, &slot, &file, err);
 
@@ -347,12 +348,16 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
                                          .moved = head.moved,
                                          .failures = s->slots[slot].failures};
     s->active = slot;
+    used = spool_slots_used(s);
+    above = s->shed_slots > 0 && used > s->slot_max;
     s->shed_slots -= s->shed_slots > 0;
-    s->peak_slots = (uint32_t)larger_u64(s->peak_slots, spool_slots_used(s));
+    s->peak_slots = (uint32_t)larger_u64(s->peak_slots, used);
     s->file = file;
     s->at = 0;
     s->entry_count = 0;
     code = head.moved ? spool_move(s, &move, err) : 0;
+    /* Shedding has paid for what the move frees, so find_slot may use it. */
+    s->shed_slots += above ? used - spool_slots_used(s) : 0;
     free(move.ids);
     return code;
 }

@@ -290,9 +290,10 @@ static uint64_t shed_in_vain(const struct spool *s,
 
 /* What it takes to free a segment by shedding objects in their order. */
 struct cost {
-    uint32_t slot;   /* that becomes free; SPOOL_NONE if none does */
-    size_t count;    /* of the objects */
-    bool unprepared; /* a move would spare many of them */
+    uint32_t slot;    /* that becomes free; SPOOL_NONE if none does */
+    size_t count;     /* of the objects */
+    uint8_t priority; /* of the last one */
+    bool unprepared;  /* a move would spare many of them */
 };
 
 static struct cost cost_of_segment(struct spool *s, uint8_t class_id)
@@ -313,6 +314,7 @@ static struct cost cost_of_segment(struct spool *s, uint8_t class_id)
             cost.slot = slot;
         }
         cost.count++;
+        cost.priority = s->rules.priority[e->class_id];
         last = e->stored_size;
     }
     /* The last object may be a large one, which can only go as a whole. */
@@ -349,7 +351,7 @@ static void shed_slot(struct spool *s, uint8_t class_id, uint32_t slot)
 
 /* Objects go in their order, but only IN_VAIN_MAX segments' worth of them. The
  * others stay unless they are in the segment, because dropping them would save
- * none of its objects. */
+ * none of its objects. But no object goes while a less important one stays. */
 static void pay(struct spool *s, uint8_t class_id, const struct cost *cost)
 {
     uint64_t bytes = 0;
@@ -366,7 +368,9 @@ static void pay(struct spool *s, uint8_t class_id, const struct cost *cost)
             return;
         }
         refused = e->refusal != 0;
-        if (!refused && bytes > (uint64_t)IN_VAIN_MAX * s->segment) {
+        if (!refused && bytes > (uint64_t)IN_VAIN_MAX * s->segment &&
+            (s->rules.when_full != SPOOL_LOWEST ||
+             s->rules.priority[e->class_id] == cost->priority)) {
             shed_slot(s, class_id, cost->slot);
             return;
         }

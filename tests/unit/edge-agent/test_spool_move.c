@@ -148,12 +148,16 @@ static void nothing_is_shed_in_vain(void **state)
 
 #define LARGE 60000 /* 17 fill a segment */
 
-/* Puts an object, which must be accepted. Returns how many it has cost. */
+/* Puts an object, which must be accepted. Returns how many it has cost. Class 9
+ * may lose one only when class 1 has none left. */
 static unsigned cost_of_put(struct world *w, uint8_t class_id)
 {
+    uint64_t high = status_of(w).class_objects[9] + (class_id == 9);
     unsigned before = w->sheds;
 
     assert_int_equal(put_reading(w, class_id, LARGE, true), 0);
+    assert_true(status_of(w).class_objects[9] == high ||
+                status_of(w).class_objects[1] == 0);
     return w->sheds - before;
 }
 
@@ -172,9 +176,9 @@ static void a_small_lower_class_gives_way_bit_by_bit(void **state)
 
         /* Later, class 9 fills the spool, and leaves no room for class 1. */
         assert_true(code == 0 || (class_id == 1 && n >= 200));
-        assert_in_range(w->sheds - before, 0, n < 200 ? 17 : 3 * 17);
         high += class_id == 9;
         if (n < 200) {
+            assert_in_range(w->sheds - before, 0, 17);
             assert_int_equal(status_of(w).class_objects[9], high);
         }
     }
@@ -240,7 +244,7 @@ static void an_unprepared_spool_borrows_one_segment(void **state)
 }
 
 /* It is above a lowered bound, or its disk is full. */
-static void a_spool_that_cannot_borrow_loses_little(void **state)
+static void a_spool_that_cannot_borrow_keeps_the_order(void **state)
 {
     (void)state;
     for (unsigned segments = 4; segments <= 8; segments += 4) {
@@ -248,7 +252,7 @@ static void a_spool_that_cannot_borrow_loses_little(void **state)
 
         w->sim->size_max = segments == 8 ? 1 : 0;
         for (int n = 0; n < 40; n++) {
-            assert_in_range(cost_of_put(w, 9), 0, 3 * 17);
+            (void)cost_of_put(w, 9);
         }
         assert_int_equal(status_of(w).class_objects[9], 28 - 4 + 40);
         assert_int_equal(status_of(w).segments, 8);
@@ -452,7 +456,7 @@ int main(void)
         cmocka_unit_test(a_small_lower_class_gives_way_bit_by_bit),
         cmocka_unit_test(a_stream_of_the_lower_class_moves_the_higher_one_once),
         cmocka_unit_test(an_unprepared_spool_borrows_one_segment),
-        cmocka_unit_test(a_spool_that_cannot_borrow_loses_little),
+        cmocka_unit_test(a_spool_that_cannot_borrow_keeps_the_order),
         cmocka_unit_test(a_late_reserve_waits_for_deliveries),
         cmocka_unit_test(a_move_survives_cuts_kills_and_failures),
         cmocka_unit_test(a_stream_follows_an_object_that_moves),
