@@ -377,7 +377,10 @@ def test_a_kill_between_upload_and_commit_leaves_nothing_behind(store, vault):
     vault.reads.clear()
     for key in "kept", "deleted":
         store.s3.put_object(Bucket="photos", Key=key, Body=blob(SIZE))
+    store.server.cli("job", "pause", "transition")  # A pass takes only what is due at its start.
     store.rules({"Transitions": [{"Days": 0, "StorageClass": "VAULT"}]})
+    run_job(store.server, "lifecycle")
+    store.server.cli("job", "resume", "transition")
     wait(lambda: len(set(vault.waiting)) == 2)
     store.s3.delete_object(Bucket="photos", Key="deleted")
     cut_off = set(vault.objects)
