@@ -102,6 +102,27 @@ static void tell_sealed(void)
     }
 }
 
+void copy_note_headers(void *pair, const struct s3_info *source)
+{
+    struct copy_pair *i = pair;
+    bool is_expected = i->etag != NULL && strcmp(i->etag, source->etag) == 0;
+
+    i->header_time_ms = is_expected ? source->time_ms : 0;
+}
+
+/* The step after a download must know what the file holds, even if the object
+ * was replaced after its listing. */
+static void adopt_etag(void *pair, const struct s3_info *source)
+{
+    struct copy_pair *i = pair;
+
+    if (source->etag[0] == '\0') {
+        return;
+    }
+    free(i->etag);
+    i->etag = mem_strdup(source->etag);
+}
+
 static int copy_down(const struct copy *c, struct copy_pair *i, struct err *err)
 {
     bool sealed = false;
@@ -113,7 +134,8 @@ static int copy_down(const struct copy *c, struct copy_pair *i, struct err *err)
         .is_in_tree = c->root_len > 0,
         .version = c->o->version,
         .etag = i->is_pinned ? i->etag : NULL,
-        .etag_read = c->copied != NULL ? &i->etag : NULL,
+        .on_headers = c->copied != NULL ? adopt_etag : copy_note_headers,
+        .arg = i,
         .progress = c->progress,
         .identities = c->o->identities,
         .left_sealed = &sealed};
@@ -343,7 +365,9 @@ static int remove_object(const struct copy *c, const struct copy_pair *i,
                          const char *shown, struct err *err)
 {
     struct s3_object seen = {
-        .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
+        .key = i->from,
+        .etag = i->etag,
+        .time_ms = i->header_time_ms != 0 ? i->header_time_ms : i->time_ms};
     int rc = c->direction == COPY_DOWN ? check_arrived(i, err) : 0;
 
     if (rc == 0) {

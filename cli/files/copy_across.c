@@ -49,9 +49,10 @@ static int check_type(const struct copy *c, const struct copy_pair *i,
     return rc;
 }
 
-/* CopyObject drops a website's redirect, and after a move nothing else would
- * have it. Writes at most one header, which points into *@source. */
-static int ask_redirect(const struct copy *c, const struct copy_pair *i,
+/* Reads the source of a move. CopyObject drops a website's redirect, which
+ * nothing else would have afterwards, so this writes at most one header for it,
+ * which points into *@source. */
+static int prepare_move(const struct copy *c, struct copy_pair *i,
                         struct s3_info *source, struct http_header *headers,
                         size_t *count, struct err *err)
 {
@@ -68,6 +69,7 @@ static int ask_redirect(const struct copy *c, const struct copy_pair *i,
     if (rc != 0) {
         return rc;
     }
+    copy_note_headers(i, source);
     location = http_response_header(&source->response, REDIRECT);
     if (location != NULL) {
         headers[(*count)++] = (struct http_header){REDIRECT, location};
@@ -76,7 +78,7 @@ static int ask_redirect(const struct copy *c, const struct copy_pair *i,
 }
 
 /* Sets *@asked if it asks for the source's encryption, unless that is NULL. */
-static int copy_within(const struct copy *c, const struct copy_pair *i,
+static int copy_within(const struct copy *c, struct copy_pair *i,
                        unsigned parallel, bool *asked, struct err *err)
 {
     struct upload_options o = copy_upload_options(c, parallel);
@@ -100,7 +102,7 @@ static int copy_within(const struct copy *c, const struct copy_pair *i,
             (struct http_header){S3_COPY_ENCRYPTION, "target"};
     }
     if (rc == 0 && c->o->move) {
-        rc = ask_redirect(c, i, &source, headers, &to.header_count, err);
+        rc = prepare_move(c, i, &source, headers, &to.header_count, err);
     }
     if (rc == 0) {
         const struct s3_copy_source from = {
@@ -131,7 +133,9 @@ static int try_across(const struct copy *c, struct copy_pair *i,
         .encryption = asked != NULL ? c->target : NULL,
         .asked = asked,
         .tagged = &i->sent.tags,
-        .header_kinds = &i->sent.header_kinds};
+        .header_kinds = &i->sent.header_kinds,
+        .on_headers = copy_note_headers,
+        .arg = i};
     int rc = copy_between_stores(c)
                  ? transfer_object(&o, &from, c->to.bucket, i->to, err)
                  : copy_within(c, i, parallel, asked, err);

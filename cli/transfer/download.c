@@ -106,12 +106,11 @@ const char *download_crc_of(const struct s3_info *info)
     return s3_head_checksum(&info->response, "x-amz-checksum-crc64nvme");
 }
 
-static void tell_etag(const struct download_options *o,
-                      const struct s3_info *info)
+static void tell_headers(const struct download_options *o,
+                         const struct s3_info *info)
 {
-    if (o->etag_read != NULL && info->etag[0] != '\0') {
-        free(*o->etag_read);
-        *o->etag_read = mem_strdup(info->etag);
+    if (o->on_headers != NULL) {
+        o->on_headers(o->arg, info);
     }
 }
 
@@ -155,7 +154,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
         return 0; /* the rest comes */
     }
     j->checksum = download_checksum_of(info, &j->kind);
-    tell_etag(j->o, info);
+    tell_headers(j->o, info);
     j->etag = mem_strdup(info->etag);
     j->part_path = download_part_path(j->o->endpoint, j->bucket, j->key,
                                       info->etag, info->size, j->path);
@@ -326,7 +325,7 @@ static int on_pass_begin(void *arg, const struct s3_info *info, struct err *err)
     const struct pass *pass = arg;
 
     (void)err;
-    tell_etag(pass->o, info);
+    tell_headers(pass->o, info);
     return 0;
 }
 

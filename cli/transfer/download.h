@@ -33,9 +33,9 @@ struct download_options {
     bool is_in_tree;
     const char *version; /* NULL: the current one */
     const char *etag;    /* that it must still have, or NULL */
-    /* Unless NULL, it points to an allocated ETag, which is replaced by that of
-     * what was read. */
-    char **etag_read;
+    /* Unless NULL, it is called with @arg for the headers of what is read. */
+    void (*on_headers)(void *arg, const struct s3_info *info);
+    void *arg;
     struct progress *progress;
     /* Open what comes; NULL: as stored. Then a download begins anew each time:
      * nothing half-opened stays behind. */

@@ -405,28 +405,6 @@ int objects_remove_below(const struct objects *b, const char *prefix,
     return rc;
 }
 
-/* rclone lists an object with another time than it gives for a HEAD, if it came
- * in parts. So only another listing can show that a listed time has changed. */
-static int check_listed_as(const struct objects *b,
-                           const struct s3_object *seen, struct err *err)
-{
-    const struct s3_list l = {.bucket = b->bucket, .prefix = seen->key};
-    struct s3_page page = {0};
-    bool is_same = false;
-    int rc = s3_client_list_objects(b->client, &l, &page, err);
-
-    for (size_t i = 0; i < page.object_count && !is_same; i++) {
-        const struct s3_object *now = &page.objects[i];
-        is_same =
-            strcmp(now->key, seen->key) == 0 && now->time_ms == seen->time_ms;
-    }
-    s3_page_free(&page);
-    if (rc != 0 && rc != ERR_DENIED) {
-        return rc;
-    }
-    return is_same ? 0 : ERR_PRECONDITION;
-}
-
 int objects_remove_unchanged(const struct objects *b,
                              const struct s3_object *seen, struct err *err)
 {
@@ -440,12 +418,10 @@ int objects_remove_unchanged(const struct objects *b,
     }
     if (seen->etag == NULL || seen->etag[0] == '\0') {
         rc = err_set(err, ERR_UNSUPPORTED, "the store gave no ETag for it");
-    } else if (strcmp(now.etag, seen->etag) != 0) {
+    } else if (strcmp(now.etag, seen->etag) != 0 ||
+               now.time_ms / 1000 != seen->time_ms / 1000) {
         rc = ERR_PRECONDITION;
-    } else if (now.time_ms / 1000 != seen->time_ms / 1000) {
-        rc = check_listed_as(b, seen, err);
-    }
-    if (rc == 0) {
+    } else {
         rc = s3_client_delete_matching(b->client, b->bucket, seen->key,
                                        seen->etag, err);
     }

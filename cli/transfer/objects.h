@@ -78,8 +78,8 @@ int objects_remove_below(const struct objects *b, const char *prefix,
  * retention. */
 int objects_check_unlocked(const struct s3_info *info, struct err *err);
 
-/* Removes the object if it is still as @seen, and else returns
- * ERR_PRECONDITION. */
+/* Removes the object if a HEAD still shows the ETag and the time of @seen, and
+ * else returns ERR_PRECONDITION. */
 int objects_remove_unchanged(const struct objects *b,
                              const struct s3_object *seen, struct err *err);
 

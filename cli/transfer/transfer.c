@@ -78,6 +78,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     const char *crc = download_crc_of(info);
     int rc;
 
+    s->of.on_headers(s->of.arg, info);
     s->size = info->size;
     s->etag = mem_strdup(info->etag);
     s->time_ms = info->time_ms;

@@ -15,6 +15,7 @@
 
 struct err;
 struct s3_client;
+struct s3_info;
 struct target;
 struct upload_options;
 
@@ -33,6 +34,9 @@ struct transfer_source {
     /* It gets a bit for each kind of metadata that the object has. All user
      * metadata is one kind, and each other header is one. */
     unsigned *header_kinds;
+    /* It is called with @arg for the headers of what is read. */
+    void (*on_headers)(void *arg, const struct s3_info *info);
+    void *arg;
 };
 
 /* Copies it to the store of @o, without its tags if that refuses all tags. An

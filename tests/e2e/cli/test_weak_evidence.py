@@ -92,26 +92,41 @@ def test_a_key_is_found_in_a_listing_whose_order_changes_between_pages(t):
 
 
 class TwoTimes(Other):
-    """Like rclone for an upload in parts, it dates an object differently in a HEAD and in a listing."""
+    """Like rclone for an upload in parts, it dates an object differently in its headers and in a listing.
 
-    def __init__(self, t, is_rewritten):
+    With @is_rewritten, the copy is followed by a write of the same bytes, which the listing does not show."""
+
+    def __init__(self, t, is_rewritten=False):
         self.is_rewritten = is_rewritten
         super().__init__(t)
 
     def edit(self, request, headers, body):
+        is_copied = {("GET", "from/a"), ("PUT", "to/a")} & set(self.asked[:-1])
         if "last-modified" in headers:
-            headers["last-modified"] = "Wed, 01 Jan 2020 00:00:00 GMT"
-        if self.is_rewritten and ("GET", "a") in self.asked:
-            return re.sub(rb"<LastModified>[^<]*", b"<LastModified>2021-01-01T00:00:00.000Z", body)
+            headers["last-modified"] = f"Wed, 01 Jan 2020 00:00:0{int(self.is_rewritten and bool(is_copied))} GMT"
         return body
 
 
 @pytest.mark.parametrize("is_rewritten", [False, True])
-def test_a_listed_time_is_compared_with_a_listed_time(t, is_rewritten):
-    t.put("a")
+@pytest.mark.parametrize("way", ["download", "within", "across"])
+def test_a_source_is_compared_with_the_headers_that_its_copy_has_read(t, way, is_rewritten):
+    t.put("from/a")
+    target = {"download": [str(t.dir)], "within": [f"{t.url}/to"],
+              "across": [f"{t.url}/to", "--to-endpoint", t.server.endpoint]}[way]
     with TwoTimes(t, is_rewritten) as store:
-        done = t.server.cli("mv", "-r", t.url, str(t.dir), "--endpoint", store.url, check=False)
-    assert (done.returncode, t.keys()) == ((1, ["a"]) if is_rewritten else (0, [])), done.stderr
+        done = t.server.cli("mv", "-r", f"{t.url}/from", *target, "--endpoint", store.url, check=False)
+    assert (done.returncode, "from/a" in t.keys()) == (int(is_rewritten), is_rewritten), done.stderr
+
+
+def test_a_listed_source_is_known_under_another_spelling_whatever_its_listed_time(t):
+    class Both(TwoTimes, IgnoresCase):
+        def edit(self, request, headers, body):
+            return IgnoresCase.edit(self, request, headers, super().edit(request, headers, body))
+
+    t.put("d/k")
+    with Both(t) as store:
+        t.fails(1, "the same object", "mv", "-r", f"{t.url}/D", f"{t.url}/d", "--endpoint", store.url)
+    assert t.keys() == ["d/k"]
 
 
 @pytest.mark.parametrize("names", [("a", "A"), ("d/a", "D/a")])
