@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "meta/restore/window.h"
 #include "meta/tables/registry/command_cluster.h"
 #include "policy/condition.h"
 #include "store/keys/root_source.h"
@@ -192,7 +193,7 @@ const struct config_row server_table[] = {
         "SIGTERM ends the delay."),
     ROW("gc-interval", DURATION, gc_interval_ms, "5s", 50, DAY, "TIME",
         "How often garbage is collected."),
-    ROW("gc-delay", DURATION, gc_delay_ms, "60s", 0, 7 * DAY, "TIME",
+    ROW("gc-delay", DURATION, gc_delay_ms, "60s", 0, WINDOW_MAX_MS, "TIME",
         "How long deleted or replaced data is kept. A running read keeps it "
         "longer."),
     ROW("orphan-age", DURATION, orphan_age_ms, "1h", 0, 365 * DAY, "TIME",

@@ -18,9 +18,6 @@
 
 /* No source that works is further behind its server than this. */
 #define SOURCE_DELAY_MS 10000
-/* The longest --gc-delay. If the present clock is further behind than this,
- * every moment that it allows lies before any window. */
-#define WINDOW_MAX_MS ((uint64_t)7 * 24 * 60 * 60 * 1000)
 
 /* ---- the date of a base ---- */
 

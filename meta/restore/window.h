@@ -25,6 +25,10 @@
 struct buf;
 struct err;
 
+/* The longest --gc-delay. If the present clock is further behind than this,
+ * every moment that it allows lies before any window. */
+#define WINDOW_MAX_MS ((uint64_t)7 * 24 * 60 * 60 * 1000)
+
 /* The later ones are worse. */
 enum window_verdict {
     WINDOW_COVERS,
