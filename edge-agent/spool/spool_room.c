@@ -339,6 +339,7 @@ static void shed_slot(struct spool *s, uint8_t class_id, uint32_t slot)
         uint32_t live = slots[slot].live;
         rehearse(s, &order, e, slots);
         if (slots[slot].live < live) {
+            CHECK(count < s->slots[slot].live);
             ids[count++] = e->id;
         }
     }

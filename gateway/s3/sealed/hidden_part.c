@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "gateway/http/request.h"
@@ -187,7 +188,10 @@ static int refuse(struct request *r, const struct meta_upload *upload,
     int rc = read_part(r, upload->id, 1, false, &first, err);
 
     free_part(first);
-    return rc != 0 ? rc : err_set(err, ERR_POLICY, "the object is not sealed");
+    if (rc != 0) {
+        return rc;
+    }
+    return err_set(err, ERR_POLICY, "the object is not sealed");
 }
 
 int hidden_parts_reveal(struct request *r, const struct meta_upload *upload,
@@ -198,6 +202,7 @@ int hidden_parts_reveal(struct request *r, const struct meta_upload *upload,
     bool is_refused;
     int rc = 0;
 
+    CHECK(count <= wanted->count);
     if (count == 0) {
         return 0;
     }
