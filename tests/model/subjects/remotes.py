@@ -38,12 +38,14 @@ class Remote:
 
 
 def new_key(w, only=None):
-    """@only lists the actions of a key that is too weak."""
+    """The key has the rights that the setting names. @only lists the actions of a key that is too weak."""
     peer, keys = w.remotes.peer, (w.ledger.name("remote"), w.ledger.name("secret-of-the-remote-"))
     policy = iam_policy(only or "s3:*", "*")
     if w.setting["key"] == "least" and not only and LEAST.keys() & w.subjects:
         policy["Statement"] = [iam_policy(actions, bucket, f"{bucket}/*")["Statement"][0]
                                for use, (actions, bucket) in LEAST.items() if use in w.subjects]
+    if w.setting["key"] == "root" and not only and w.setting["peer"] == "godwit":
+        policy["Statement"].append({"Effect": "Allow", "Action": "godwit:*", "Resource": "*"})
     path = w.shell.write("remote.json", policy)
     if w.setting["peer"] == "godwit":
         peer.order(f"user add {keys[0]} --account root --access-key {keys[0]} --secret-key {keys[1]} --policy {path}")
