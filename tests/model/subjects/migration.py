@@ -236,7 +236,9 @@ def metered(w, name, transfers):
         shown = costs.sizes_in(w.store, APP)
         return shown + [0] * (len(existing(w, w.migration.old)) - len(shown))
 
-    return costs.job(w, name, w.migration.buckets, sizes, transfers)
+    # A site group's link reads what is not fetched yet from the old store: for its checksum, and then to send it.
+    reads_of_link = 2 if "sites" in w.subjects else 0
+    return costs.job(w, name, w.migration.buckets, sizes, transfers + reads_of_link)
 
 
 @step("move start", weight=3, then=("wait", "go_on", "outage"), rules=("named", "copied"))
