@@ -53,6 +53,11 @@ class Version:
         return f"{BUCKET}/{self.key}"
 
     @property
+    def fingerprint(self):
+        """What the version goes by in Endpoint.contents."""
+        return bytes(self.content) or self.key.encode()
+
+    @property
     def query(self):
         return {"versionId": self.id} if self.id else {}
 

@@ -131,9 +131,10 @@ class Daemon:
 class Endpoint:
     """An S3 store of any make."""
     timeout_s = PATIENCE_S
+    ca = None
 
     def __init__(self, shell, port, keys):
-        self.shell, self.port, self.keys, self.ca = shell, port, keys, None
+        self.shell, self.port, self.keys = shell, port, keys
 
     @property
     def url(self):
@@ -212,10 +213,12 @@ class Endpoint:
         return [row.findtext("Key") for row in rows if row.tag == "Contents"]
 
     def contents(self, bucket):
-        """Returns the reply for each version by its bytes, because a replica may have another id."""
-        replies = [self.get(f"{bucket}/{key}", {"versionId": version})
+        """Returns the reply for each version by its bytes, because a replica may have another id.
+
+        An empty version goes by its key, because devices store empty objects too."""
+        replies = [(key, self.get(f"{bucket}/{key}", {"versionId": version}))
                    for key, version in self.listing(bucket, ["Version"]) if CROWD not in key]
-        return {reply.body: reply for reply in replies if succeeded(reply)}
+        return {reply.body or key.encode(): reply for key, reply in replies if succeeded(reply)}
 
     def serves(self, version):
         reply = self.get(version.path, version.query)
@@ -230,6 +233,11 @@ class Server(Endpoint, Daemon):
         Daemon.__init__(self, shell, name)
         self.data, self.drives, self.options = name, [], dict(OPTIONS)
         self.env = {"GODWIT_ACCESS_KEY_ID": self.keys[0], "GODWIT_SECRET_ACCESS_KEY": self.keys[1]}
+
+    @property
+    def ca(self):
+        """With --tls auto, a client that gives an address and no name is shown the cluster's certificate."""
+        return f"{self.data}/identity/ca.crt" if self.options.get("tls") == "auto" else self.options.get("tls-cert")
 
     @property
     def folders(self):

@@ -10,8 +10,6 @@ def use_own_certificate(w, server):
         w.shell.must("openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out tls.key")
         w.shell.must(NEW)
     server.options |= {"tls-cert": "tls.crt", "tls-key": "tls.key"}
-    # With --tls auto as well, a client that gives an address and no name is shown the cluster's certificate.
-    server.ca = server.ca or "tls.crt"
 
 
 @step(weight=0.5)

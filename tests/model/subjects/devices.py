@@ -65,7 +65,7 @@ def need_space_for(w, size):
 
 @prepare
 def serve_https(w, server):
-    server.options["tls"], server.ca = "auto", f"{server.data}/identity/ca.crt"
+    server.options["tls"] = "auto"
 
 
 def try_to_enrol(w, options="--group fleet"):

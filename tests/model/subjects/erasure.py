@@ -176,7 +176,7 @@ def await_receipt(w, erasure):
     for store in stores if denies_replicas else ():
         there = store.contents(BUCKET)
         for version in erasure.covers:
-            if version.fate is Fate.ERASED and bytes(version.content) in there:
+            if version.fate is Fate.ERASED and version.fingerprint in there:
                 kind = "a deleted version" if version.was_deleted else "a version"
                 return Fault(Rule.TRUE, f"a receipt confirms the replicas, but that of {kind} is served",
                              f"{version}, erased by {erasure.selector}")

@@ -217,7 +217,7 @@ def completed_means_replicated(w):
     keeps_all = w.setting["peer"] in KEEP_EVERYTHING and not w.remotes.accepts
     for version in w.ledger.kept():
         status = w.store.request("HEAD", version.path, version.query).headers.get("x-amz-replication-status")
-        replica = there.get(bytes(version.content))
+        replica = there.get(version.fingerprint)
         held = version.held or "hold" in w.ledger.rules
         if not replica and (status == "COMPLETED" or keeps_all):
             yield Fault(Rule.TRUE, "an idle link has not replicated a version", f"{version} is {status}")

@@ -246,7 +246,8 @@ def start_move(w, then, rules):
     reach(w, Stage.BEFORE)
     with metered(w, "a move", transfers=1):
         w.migration.follows_rules = rules == "copied" and w.setting["key"] == "root"
-        said = advance(w, "start", "--rules" * w.migration.follows_rules).said
+        opens_seeded = bool(w.migration.seeded) and w.migration.takes_uploads  # which the operator must accept
+        said = advance(w, "start", "--rules " * w.migration.follows_rules + "--force" * opens_seeded).said
         w.migration.stage = Stage.COPYING
         if then == "outage":
             cut_off_remote(w, "midway")

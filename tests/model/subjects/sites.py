@@ -40,7 +40,7 @@ def is_connected(w):
 def start_site(w):
     other = Server(w.shell, "site")
     if w.store.ca:
-        other.options["tls"], other.ca = "auto", f"{other.data}/identity/ca.crt"
+        other.options["tls"] = "auto"
     other.start()
     w.sites = types.SimpleNamespace(other=other, here=w.relay_to_store(), there=w.relay_to(other.port),
                                     id=None, backup=None, changes=0, trusted=None, erased=[], revoked=set(),
