@@ -185,10 +185,15 @@ def order_move(w, verb, options=""):
 
 
 def settle_conflicts(w, said):
-    """A seeded key that the application has written since differs until the operator settles it. Returns whether @said names one."""
-    old = w.migration.old
-    keys = [key for key, record in w.migration.seeded.items() if (record != old[key] or record.held or record.tag)
-            and f" {key}: " in said]
+    """Settles the keys that @said names and that may differ in a seeded bucket. Returns whether there were any.
+
+    They are the seeded keys that have changed since, and all deleted ones, because such a bucket gets no deletions."""
+    def may_differ(key):
+        record = seeded.get(key)
+        return not old[key].content or (record and (record != old[key] or record.held or record.tag))
+
+    old, seeded = w.migration.old, w.migration.seeded
+    keys = [key for key in old if seeded and may_differ(key) and f" {key}: " in said]
     if not keys or w.migration.stage is not Stage.COPYING:
         return False
     for key in keys:
