@@ -102,12 +102,18 @@ static void tell_sealed(void)
     }
 }
 
+/* A move compares this time with that of a HEAD, and a listing may have
+ * another: rclone lists the end of an upload in parts, but has its start in the
+ * headers. A match of --where keeps its time, because a later object may not
+ * match. */
 void copy_note_headers(void *pair, const struct s3_info *source)
 {
     struct copy_pair *i = pair;
-    bool is_expected = i->etag != NULL && strcmp(i->etag, source->etag) == 0;
 
-    i->header_time_ms = is_expected ? source->time_ms : 0;
+    if (!i->is_pinned && i->etag != NULL &&
+        strcmp(i->etag, source->etag) == 0) {
+        i->time_ms = source->time_ms;
+    }
 }
 
 /* The step after a download must know what the file holds, even if the object
@@ -365,9 +371,7 @@ static int remove_object(const struct copy *c, const struct copy_pair *i,
                          const char *shown, struct err *err)
 {
     struct s3_object seen = {
-        .key = i->from,
-        .etag = i->etag,
-        .time_ms = i->header_time_ms != 0 ? i->header_time_ms : i->time_ms};
+        .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
     int rc = c->direction == COPY_DOWN ? check_arrived(i, err) : 0;
 
     if (rc == 0) {

@@ -79,10 +79,6 @@ struct copy_pair {
     /* Of a source that is an object; @etag is NULL if it was not looked at. */
     char *etag;
     uint64_t time_ms;
-    /* The time in the headers that the copy has read with @etag, or 0. A
-     * listing may have another: rclone lists the end of an upload in parts, and
-     * has its start in the headers. */
-    uint64_t header_time_ms;
     bool is_pinned; /* --where has selected it, so it must still have @etag */
     bool has_rival; /* as in struct move_evidence */
     enum spelling spelling; /* of @to */
@@ -154,7 +150,7 @@ int copy_check_pending(const struct copy *c, const struct copy_pair *i,
 int copy_check_move(const struct copy *c, const struct copy_pair *i,
                     struct err *err);
 
-/* Takes note of the headers that the copy of @pair has read from its source. */
+/* Takes the time of @pair from the headers that its copy has read. */
 void copy_note_headers(void *pair, const struct s3_info *source);
 
 /* Copies one object to an object. copy_foresee_encryption is for a dry run, if

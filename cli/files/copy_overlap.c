@@ -260,35 +260,15 @@ int copy_check_pending(const struct copy *c, const struct copy_pair *i,
 /* ---- keys that a store takes for one ---- */
 
 /* All markers of folders look alike, and a listing cannot tell them apart. */
-static bool may_have_twin(const struct copy *c, const struct copy_pair *i)
+static bool is_twin(const struct copy *c, const struct copy_pair *i,
+                    const struct s3_info *there)
 {
     const struct s3_object copy = {.key = i->to, .size = i->size};
 
     return c->direction == COPY_ACROSS && !objects_is_mark(&copy) &&
            strcmp(c->from.bucket, c->to.bucket) == 0 &&
-           strcmp(i->from, i->to) != 0 && i->etag != NULL;
-}
-
-/* The source gets a HEAD too, because a listing may give it another time. */
-static int find_twin(const struct copy *c, const struct copy_pair *i,
-                     const struct s3_info *there, bool *is_twin,
-                     struct err *err)
-{
-    struct s3_info here;
-    int rc;
-
-    *is_twin = false;
-    if (!may_have_twin(c, i) || strcmp(i->etag, there->etag) != 0) {
-        return 0;
-    }
-    rc = s3_client_head_object(c->from.store->client, c->from.bucket, i->from,
-                               &here, err);
-    if (rc != 0) {
-        return err_wrap(err, rc, "its source %s", i->from);
-    }
-    *is_twin = here.time_ms / 1000 == there->time_ms / 1000;
-    s3_info_free(&here);
-    return 0;
+           strcmp(i->from, i->to) != 0 && i->etag != NULL &&
+           strcmp(i->etag, there->etag) == 0;
 }
 
 static int read_names(struct copy *c, const struct copy_pair *i,
@@ -306,10 +286,9 @@ static int read_names(struct copy *c, const struct copy_pair *i,
     if (rc != 0) {
         return rc;
     }
-    rc = find_twin(c, i, &there, &out->is_twin, err);
-    if (rc == 0) {
-        rc = key_spelling(&b, &c->listed, i->to, there.size, &out->target, err);
-    }
+    out->is_twin = is_twin(c, i, &there);
+    out->has_same_time = i->time_ms / 1000 == there.time_ms / 1000;
+    rc = key_spelling(&b, &c->listed, i->to, there.size, &out->target, err);
     s3_info_free(&there);
     if (rc != 0 || !out->is_twin) {
         return rc;

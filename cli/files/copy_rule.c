@@ -23,9 +23,20 @@ enum marker_step copy_rule_marker(enum marker_target target, enum presence key)
     return key == PRESENCE_DENIED ? MARKER_COPY_IF_ABSENT : MARKER_COPY;
 }
 
+/* rclone can give each spelling of one object another time. So the times decide
+ * only for a user who may not list, and who may be repeating a move. */
+static bool may_be_one_object(struct move_names n)
+{
+    if (!n.is_twin || (n.target == SPELLING_OWN && n.source == SPELLING_OWN)) {
+        return false;
+    }
+    return n.target == SPELLING_OTHER || n.source == SPELLING_OTHER ||
+           n.has_same_time;
+}
+
 enum move_start copy_rule_start(struct move_names n)
 {
-    if (n.is_twin && (n.target != SPELLING_OWN || n.source != SPELLING_OWN)) {
+    if (may_be_one_object(n)) {
         return MOVE_ONTO_ITSELF;
     }
     return n.target == SPELLING_OTHER ? MOVE_NAME_TAKEN : MOVE_WRITE;

@@ -40,10 +40,12 @@ enum marker_step copy_rule_marker(enum marker_target target, enum presence key);
 /* SPELLING_ANY means that the user may not look. */
 struct move_names {
     enum spelling target;
-    /* The target's name leads to an object with the ETag and the time of the
-     * source, in a bucket of the same name. */
+    /* The target's name leads to an object with the ETag of the source, in a
+     * bucket of the same name. */
     bool is_twin;
-    enum spelling source; /* it matters only for a twin */
+    /* These matter only for a twin. */
+    enum spelling source;
+    bool has_same_time;
 };
 
 enum move_start { MOVE_WRITE, MOVE_NAME_TAKEN, MOVE_ONTO_ITSELF };

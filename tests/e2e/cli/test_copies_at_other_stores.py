@@ -123,6 +123,14 @@ def test_a_move_between_two_spellings_keeps_the_object(t, key, spelling):
         assert b"only copy" in (t.there(key), t.there(spelling))
 
 
+def test_a_move_between_two_spellings_with_different_times_keeps_the_object(t):
+    """rclone dates the spelling of the upload by the upload, and the other one by its file."""
+    t.peer.send("PUT", f"{t.name}/{COMPOSED}/first", body="makes the folder")
+    t.peer.send("PUT", f"{t.name}/{DECOMPOSED}/k", headers={"x-amz-meta-mtime": "1600000000"}, body="only copy")
+    t.order("mv", "-r", f"{t.far}/{DECOMPOSED}", f"{t.far}/{COMPOSED}")
+    assert b"only copy" in (t.there(f"{COMPOSED}/k"), t.there(f"{DECOMPOSED}/k"))
+
+
 @pytest.mark.parametrize("command", ["cp", "mv"])
 def test_no_clobber_replaces_nothing(t, command):
     t.write("old", "new")

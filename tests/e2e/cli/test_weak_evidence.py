@@ -118,15 +118,45 @@ def test_a_source_is_compared_with_the_headers_that_its_copy_has_read(t, way, is
     assert (done.returncode, "from/a" in t.keys()) == (int(is_rewritten), is_rewritten), done.stderr
 
 
-def test_a_listed_source_is_known_under_another_spelling_whatever_its_listed_time(t):
-    class Both(TwoTimes, IgnoresCase):
+@pytest.mark.parametrize("words", [("D", "d", "-r"), ("D/k", "d/k")])
+def test_two_spellings_of_one_object_may_have_different_times(t, words):
+    class DatesBySpelling(IgnoresCase):
+        """rclone gives the time of an upload only for the spelling that the upload had."""
+
         def edit(self, request, headers, body):
-            return IgnoresCase.edit(self, request, headers, super().edit(request, headers, body))
+            if "last-modified" in headers and self.asked[-1][1] == "D/k":
+                headers["last-modified"] = "Wed, 01 Jan 2020 00:00:00 GMT"
+            return super().edit(request, headers, body)
 
     t.put("d/k")
-    with Both(t) as store:
-        t.fails(1, "the same object", "mv", "-r", f"{t.url}/D", f"{t.url}/d", "--endpoint", store.url)
+    source, target, *flags = words
+    with DatesBySpelling(t) as store:
+        t.fails(1, "the same object", "mv", *flags, f"{t.url}/{source}", f"{t.url}/{target}", "--endpoint", store.url)
     assert t.keys() == ["d/k"]
+
+
+def test_a_store_without_times_in_its_headers_can_be_emptied(t):
+    class Undated(Other):
+        def edit(self, request, headers, body):
+            headers.pop("last-modified", None)
+            return body
+
+    t.put("a")
+    with Undated(t) as store:
+        t.run("mv", "-r", t.url, t.dir, "--endpoint", store.url)
+    assert (t.keys(), t.files()) == ([], ["a"])
+
+
+def test_a_match_that_cannot_be_asked_for_again_must_still_have_its_listed_time(t):
+    class Rewritten(TwoTimes):
+        def answer(self, request):
+            is_second_query = "query" in request.query and request.query.get("max-keys") == "1"
+            return disguises.error(403, "AccessDenied") if is_second_query else super().answer(request)
+
+    t.put("a")
+    with Rewritten(t) as store:
+        t.fails(1, "has changed meanwhile", "mv", "-r", "--where", "size > 0", t.url, t.dir, "--endpoint", store.url)
+    assert t.keys() == ["a"]
 
 
 @pytest.mark.parametrize("names", [("a", "A"), ("d/a", "D/a")])

@@ -46,19 +46,31 @@ static void a_move_writes_only_to_a_name_of_its_own(void **state)
 {
     static const struct {
         const char *name;
-        struct move_names names; /* target, twin, source */
+        struct move_names names; /* target, twin, source, same time */
         enum move_start start;
     } rows[] = {
         {"a free name", {.target = SPELLING_ABSENT}, MOVE_WRITE},
         {"an old object", {.target = SPELLING_OWN}, MOVE_WRITE},
         {"a write-only target", {.target = SPELLING_ANY}, MOVE_WRITE},
         {"another key's object", {.target = SPELLING_OTHER}, MOVE_NAME_TAKEN},
-        {"an equal object", {SPELLING_OWN, true, SPELLING_OWN}, MOVE_WRITE},
-        {"/k to k", {SPELLING_OWN, true, SPELLING_OTHER}, MOVE_ONTO_ITSELF},
-        {"k to /k", {SPELLING_OTHER, true, SPELLING_OWN}, MOVE_ONTO_ITSELF},
-        {"twins without a listing",
-         {SPELLING_ANY, true, SPELLING_ANY},
+        {"an equal object",
+         {SPELLING_OWN, true, SPELLING_OWN, true},
+         MOVE_WRITE},
+        {"/k to k",
+         {SPELLING_OWN, true, SPELLING_OTHER, true},
          MOVE_ONTO_ITSELF},
+        {"k to /k",
+         {SPELLING_OTHER, true, SPELLING_OWN, true},
+         MOVE_ONTO_ITSELF},
+        {"a time for each spelling",
+         {SPELLING_OWN, true, SPELLING_OTHER, false},
+         MOVE_ONTO_ITSELF},
+        {"twins without a listing",
+         {SPELLING_ANY, true, SPELLING_ANY, true},
+         MOVE_ONTO_ITSELF},
+        {"a repeated move without a listing",
+         {SPELLING_ANY, true, SPELLING_ANY, false},
+         MOVE_WRITE},
     };
 
     (void)state;
