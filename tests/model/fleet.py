@@ -135,8 +135,9 @@ class Device(Endpoint, Daemon):
         self.shell.must(f"kill -{name} " + " ".join(map(str, [self.process.pid, *self.launched()])))
 
     def stop(self, signal="TERM"):
-        """The account of a broker is not written for each message."""
-        self.uncounted |= {"reading"} if signal == "KILL" else set()
+        """The account of a broker is not written for each message, and a file that is left may be counted again."""
+        if signal == "KILL":
+            self.uncounted |= {"reading", "file"} if "--watch-leave" in self.options else {"reading"}
         self.was_killed |= signal == "KILL"
         agents = list(map(os.pidfd_open, self.launched()))
         super().stop(signal)

@@ -87,6 +87,7 @@ def write_to_bad_block(w, name, at):
     """A sensor repeats its upload. The last attempt must succeed."""
     device = w.devices
     need(not w.troubles and not may_be_full(w) and not device.broker)
+    newest_segment()  # A spool cannot grow past a bad block in a segment that it is creating.
     flush(w)
     device.stop()
     with failing(w, "unwritable", name, at):
