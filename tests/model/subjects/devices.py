@@ -30,6 +30,7 @@ DATA_BYTES_MAX = 24 * MIB
 VISITOR = "visitor"
 # What a device may send beside its data: for each item, and for its reports.
 OVERHEAD_BYTES, OVERHEAD_BYTES_PER_S = 4096, 20_000
+TIERED_BYTES_MIN = 128 * 1024  # smaller versions stay where they are
 
 
 def waiting_files():
@@ -343,7 +344,7 @@ def tier_device_data(w):
     need("classes" in w.subjects and w.classes and w.setting["names"] == "plain" and stores_are_sound(w))
     need("sites" not in w.subjects)  # they share lifecycle rules, but no classes
     need(not w.devices.has_met_locks)  # a locked version stays here
-    clip = need([item for item in w.devices.arrived("file") if item.size])[-1]
+    clip = need([item for item in w.devices.arrived("file") if item.size >= TIERED_BYTES_MIN])[-1]
     w.store.send("PUT", BUCKET, {"lifecycle": ""}, body=(
         f"<LifecycleConfiguration><Rule><ID>cold</ID><Status>Enabled</Status><Filter><Prefix>{PREFIX}</Prefix></Filter>"
         f"<Transition><Date>2020-01-01T00:00:00Z</Date><StorageClass>{w.classes}</StorageClass></Transition>"
