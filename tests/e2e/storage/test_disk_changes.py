@@ -48,17 +48,17 @@ def s(tmp, mount):
     server.close()
 
 
-def new_disk(mount, folder):
-    mount(folder, "-t", "tmpfs", "-o", "size=20m", "none")
+def new_disk(mount, folder, mib=20):
+    mount(folder, "-t", "tmpfs", "-o", f"size={mib}m", "none")
 
 
 def enlarge(folder):
     assert succeeds("mount", "-o", "remount,size=60m", folder)
 
 
-def start(s, mount, clustered, objects):
+def start(s, mount, clustered, objects, mib=20):
     for folder in s.drives:
-        new_disk(mount, folder)
+        new_disk(mount, folder, mib)
     if clustered:
         s.more += ["--cluster", f"127.0.0.1:{free_port()}"]
     assert s.start().raw().request("PUT", "bkt").status == 200
@@ -147,10 +147,11 @@ def test_an_enlarged_disk_gets_more_data(s, mount, clustered):
 @both
 def test_a_smaller_disk_gives_up_the_share_that_does_not_fit(s, mount, clustered):
     s.more += ["--reserve", "6MiB"]  # compaction needs more than a segment, to free the space of what has moved
-    bodies = start(s, mount, clustered, 160)  # about 9 MB on each drive
+    # Placement is random, by about 6 shards. The small disk holds 97: it inherits 120, and its fair share is 50.
+    bodies = start(s, mount, clustered, 160, mib=40)
     assert succeeds("umount", "--lazy", s.drives[0])
     eventually(lambda: first_drive(s)["state"] == "failed")
-    mount(s.drives[0], "-t", "tmpfs", "-o", "size=15m", "none")
+    new_disk(mount, s.drives[0], mib=14)
     eventually(lambda: first_drive(s)["state"] == "up" and is_whole(s), timeout=60)
     assert_has(s, bodies)
 
