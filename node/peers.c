@@ -393,15 +393,10 @@ void peers_put(struct peers *p, uint16_t drive, struct shard_put *put)
 void peers_get(struct peers *p, uint16_t drive, struct shard_get *get)
 {
     struct shard_store *s;
-    struct shard_route route = {0};
+    struct shard_route route;
     struct err err;
     int rc = look_up(p, drive, &s, &route, &err);
 
-    if (get->is_last_resort && route.net != NULL) {
-        route.is_relayed = false;
-        route.timeout_ms = PEERS_LAST_RESORT_MS;
-        rc = 0;
-    }
     if (rc != 0) {
         get->done(get, rc, &err);
     } else if (s != NULL) {

@@ -27,7 +27,7 @@ struct shard_page;
 
 #define PEERS_TIMEOUT_MS 20000
 #define PEERS_REFRESH_MS 1000
-#define PEERS_LAST_RESORT_MS 1000
+#define PEERS_POLL_WAIT_MS 1000
 /* A server counts as unreachable if it has not answered for this long. The
  * value must exceed the time that a message can wait to be sent on a busy
  * connection. */
@@ -88,6 +88,11 @@ size_t peers_all(struct peers *p, struct peer_info *out, size_t max);
  * which does not block. */
 void peers_heard(struct peers *p, uint32_t server);
 
+/* The last polls may have missed that a server is back, or that its relay is
+ * gone. This polls all servers anew, and waits for the results for at most
+ * PEERS_POLL_WAIT_MS. Returns false if no other server has drives. */
+bool peers_poll_now(struct peers *p);
+
 /* Returns true if @server has answered lately, without a relay. */
 bool peers_reaches(struct peers *p, uint32_t server);
 /* Returns the server that relays the requests for @server, or 0. */
@@ -136,9 +141,6 @@ bool peers_is_retiring(struct peers *p, uint16_t drive);
  * ERR_TIMEOUT (no reply in time), ERR_BUSY (too much is queued) or ERR_IO
  * (broken connection). A put may have succeeded despite such an error. */
 void peers_put(struct peers *p, uint16_t drive, struct shard_put *put);
-/* The polls may not know yet that a server is back, or that its relay is gone.
- * So a last resort goes to the server itself whatever they say, but waits only
- * for PEERS_LAST_RESORT_MS. */
 void peers_get(struct peers *p, uint16_t drive, struct shard_get *get);
 void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
 /* Like shard_store_get_now, but returns false for a remote drive. */

@@ -141,6 +141,7 @@ static void begin_poll(struct peer_poll *poll)
         return;
     }
     poll->asking = true;
+    poll->round = p->round;
     p->asking++;
     poll->call = (struct net_call){.done = on_stats};
     pthread_mutex_unlock(&p->mutex);
@@ -209,6 +210,11 @@ static void on_stats(struct net_call *c)
     } else if (!tells_nothing(v, status)) {
         take_failure(poll, &c->err);
     }
+    if (poll == &v->direct) {
+        v->polled_round = poll->round;
+        /* A poll that was under way has kept the wanted one from beginning. */
+        p->changed |= poll->round < p->round;
+    }
     poll->asking = false;
     p->asking--;
     pthread_cond_broadcast(&p->cond);
@@ -275,6 +281,42 @@ void peers_use_net(struct peers *p, struct net *n,
     atomic_store(&p->net, n);
     CHECK(pthread_create(&p->thread, NULL, refresh_main, p) == 0);
     pthread_setname_np(p->thread, "peers");
+}
+
+/* Lock held. Returns true if a server with drives has not been polled to the
+ * end in @round or a later one. A relay is tried after the direct way. */
+static bool is_poll_pending(struct peers *p, uint64_t round)
+{
+    for (size_t i = 0; i < p->server_count; i++) {
+        const struct peer_server *v = p->servers[i];
+        if ((v->polled_round < round || v->relayed.asking) &&
+            has_drives(p, v)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool peers_poll_now(struct peers *p)
+{
+    const uint64_t until_ms = clock_mono_ms() + PEERS_POLL_WAIT_MS;
+    uint64_t round, now_ms;
+    bool polls = false;
+
+    pthread_mutex_lock(&p->mutex);
+    round = ++p->round;
+    p->changed = true;
+    pthread_cond_broadcast(&p->cond);
+    while (p->started && is_poll_pending(p, round)) {
+        polls = true;
+        now_ms = clock_mono_ms();
+        if (now_ms >= until_ms) {
+            break;
+        }
+        latch_cond_wait(&p->cond, &p->mutex, until_ms - now_ms);
+    }
+    pthread_mutex_unlock(&p->mutex);
+    return polls;
 }
 
 bool peers_reaches(struct peers *p, uint32_t server)

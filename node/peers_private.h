@@ -20,7 +20,8 @@
 /* A STATS request to a server. */
 struct peer_poll {
     struct peer_server *server;
-    bool asking; /* the call is under way */
+    bool asking;    /* the call is under way */
+    uint64_t round; /* in which the last call began */
     struct net_call call;
     uint8_t head[SHARD_CLIENT_HEAD_MAX];
 };
@@ -36,8 +37,9 @@ struct peer_server {
     atomic_bool knows_background;
     atomic_bool lacks_examine; /* its last answer to STATS has said so */
     struct peer_poll direct, relayed;
-    bool is_cut_off;    /* the last direct poll has failed, */
-    struct err why_cut; /* for this reason */
+    uint64_t polled_round; /* of the last direct poll that has ended */
+    bool is_cut_off;       /* the last direct poll has failed, */
+    struct err why_cut;    /* for this reason */
     /* The server to try if this one cannot be reached; or NULL. */
     _Atomic(struct peer_server *) relay;
     atomic_bool is_relayed; /* that has worked, so all requests go there */
@@ -67,6 +69,7 @@ struct peers {
     struct peer_server **servers;
     size_t server_count;
     size_t asking;            /* polls */
+    uint64_t round;           /* counts the calls of peers_poll_now */
     struct list_node leaving; /* struct leaving_shard */
     bool changed, stopping, started;
     pthread_t thread;

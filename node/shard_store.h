@@ -172,7 +172,6 @@ struct shard_get {
      * shard_store_get_now then skips its own checksum test. */
     bool unchecked;
     bool background;
-    bool is_last_resort; /* see peers_get */
     void (*done)(struct shard_get *g, int status, const struct err *err);
     struct list_node node;
     uint64_t place;                /* private */

@@ -97,7 +97,6 @@ void fetch_ask(struct chunk_read *r, struct fetch *f, unsigned shard)
         .offset = f->begin,
         .length = f->end - f->begin,
         .out = f->data,
-        .is_last_resort = r->rescue != NULL && r->rescue->insists,
         .done = on_fetched,
     };
     pthread_mutex_lock(&r->mutex);

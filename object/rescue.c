@@ -10,9 +10,9 @@
  *
  *     the read is of            it needs                 the check
  *     a whole chunk             enough shards to decode  the chunk's checksum
- *     a chunk of one piece      any copy                 none; nothing is
- * decoded a range, trusted shards   enough of those          the checksum,
- * earlier any other range           a further shard          the shards agree
+ *     a chunk of one piece      any copy                 none is needed
+ *     a range, trusted shards   enough of those          the checksum, earlier
+ *     any other range           a further shard          the shards agree
  *
  * If no further shard is to be had soon, or the shards disagree, the rescue
  * ends with READ_UNCHECKED, and the read is widened to the whole chunk.
@@ -277,30 +277,42 @@ bool rescue_ask_strays(struct chunk_read *r, uint32_t have)
     return true;
 }
 
-/* Asks once more where another server has given no answer, because that may
- * have come back a moment ago. Lock held, let go to ask. Returns false if there
- * is no such shard. */
-static bool ask_absent_servers(struct chunk_read *r)
+/* Lock not held, and no fetch is open. Asks again for the shards that another
+ * server has failed to give. */
+static void ask_silent_drives(struct chunk_read *r)
 {
     struct rescue *x = r->rescue;
-    bool asked = false;
+
+    for (unsigned shard = 0; shard < shape_shards(&r->chunk.shape); shard++) {
+        const struct fetch last = x->fetches[shard];
+        if (last.status == ERR_IO &&
+            peers_store(r->store->options.peers, last.drive) == NULL) {
+            x->fetches[shard] = (struct fetch){0};
+            rescue_ask(r, shard, last.drive);
+        }
+    }
+}
+
+/* A server may have come back a moment ago, with shards on their own drives or
+ * on others. So a read fails only on what new polls say. Lock held, let go to
+ * ask. Returns false if that has been tried, or there is no other server. */
+static bool try_after_new_polls(struct chunk_read *r)
+{
+    struct rescue *x = r->rescue;
+    bool has_polled;
 
     if (x->insists) {
         return false;
     }
     x->insists = true;
+    x->sought = 0;
     pthread_mutex_unlock(&r->mutex);
-    for (unsigned shard = 0; shard < shape_shards(&r->chunk.shape); shard++) {
-        const struct fetch last = x->fetches[shard]; /* none is open */
-        if (last.status == ERR_IO &&
-            peers_store(r->store->options.peers, last.drive) == NULL) {
-            x->fetches[shard] = (struct fetch){0};
-            rescue_ask(r, shard, last.drive);
-            asked = true;
-        }
+    has_polled = peers_poll_now(r->store->options.peers);
+    if (has_polled) {
+        ask_silent_drives(r);
     }
     pthread_mutex_lock(&r->mutex);
-    return asked;
+    return has_polled;
 }
 
 static int too_few(struct chunk_read *r, uint32_t have, int rc, struct err *err)
@@ -366,7 +378,7 @@ static int gather(struct chunk_read *r, uint64_t deadline,
             continue;
         }
         if (v.open == 0 && v.slow == 0) {
-            if (ask_absent_servers(r)) {
+            if (try_after_new_polls(r)) {
                 continue;
             }
             rc = too_few(r, v.have, ERR_UNAVAILABLE, err);

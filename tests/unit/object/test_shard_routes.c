@@ -170,9 +170,10 @@ static void a_server_that_nobody_reaches_is_lost(void **state)
     assert_int_equal(peers_relay_of(sites[1].peers, 3), 0);
 }
 
-static void a_read_asks_servers_that_the_polls_call_lost(void **state)
+/* The second server loses both others, and then reads once the third is back.
+ * Nothing but those reads makes it poll. */
+static void read_after_a_return(void)
 {
-    (void)state;
     link_proxy_set(links[1][0], LINK_CUT);
     link_proxy_set(links[1][2], LINK_CUT);
     for (uint16_t drive = 6; peers_state(sites[1].peers, 0) == PEER_UP ||
@@ -190,7 +191,20 @@ static void a_read_asks_servers_that_the_polls_call_lost(void **state)
         assert_true(i < SITE_WAIT_MS / 5);
         clock_sleep_ms(5);
     }
-    assert_int_equal(peers_state(sites[1].peers, 4), PEER_UNREACHABLE);
+}
+
+static void a_read_asks_servers_that_the_polls_call_lost(void **state)
+{
+    (void)state;
+    read_after_a_return();
+}
+
+static void a_read_finds_strays_on_a_server_that_is_just_back(void **state)
+{
+    (void)state;
+    assert_int_equal(copy(0, 0, 4).shards, 1);
+    peers_remove(sites[1].peers, 5);
+    read_after_a_return();
 }
 
 /* ---- moves ---- */
@@ -286,6 +300,9 @@ int main(void)
         cmocka_unit_test_prestate_setup_teardown(
             a_read_asks_servers_that_the_polls_call_lost, set_up, tear_down,
             sites),
+        cmocka_unit_test_prestate_setup_teardown(
+            a_read_finds_strays_on_a_server_that_is_just_back, set_up,
+            tear_down, sites),
         TEST(a_cut_link_is_bridged_until_it_works_again),
         TEST(a_bad_sector_of_another_server_does_not_stop_a_move),
         TEST(a_read_that_the_cut_interrupts_takes_the_relay),
