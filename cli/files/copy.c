@@ -246,8 +246,7 @@ static int make_copy(struct copy *c, struct copy_pair *i, unsigned parallel,
                                err)) != 0) {
         return rc;
     }
-    if (may_collide(c) && c->direction != COPY_DOWN && c->o->clobber &&
-        (rc = copy_check_names(c, i, err)) != 0) {
+    if ((rc = copy_check_names(c, i, err)) != 0) {
         return rc;
     }
     if (i->spelling == SPELLING_OTHER ||

@@ -78,9 +78,9 @@ struct copy_pair {
     char *plain; /* a file's name is that of this key, too; NULL: of no other */
     /* Of a source that is an object; @etag is NULL if it was not looked at. */
     char *etag;
-    uint64_t time_ms;
-    bool is_pinned; /* --where has selected it, so it must still have @etag */
-    bool has_rival; /* as in struct move_evidence */
+    uint64_t time_ms; /* as listed, until copy_note_headers */
+    bool is_pinned;   /* --where has selected it, so it must still have @etag */
+    bool has_rival;   /* as in struct move_evidence */
     enum spelling spelling; /* of @to */
     struct copy_sent sent;
     /* In a move, it is not NULL while the copy is written and the source is
@@ -160,8 +160,8 @@ int copy_across(struct copy *c, struct copy_pair *i, unsigned parallel,
 int copy_foresee_encryption(struct copy *c, const struct copy_pair *i,
                             struct err *err);
 
-/* Before a move writes to a store: returns ERR_DENIED if the copy would replace
- * the object of another key, or its own source. */
+/* Returns ERR_DENIED if a store might write the copy over its own source, or
+ * the copy of a move over the object of another key. */
 int copy_check_names(struct copy *c, const struct copy_pair *i,
                      struct err *err);
 

@@ -1,5 +1,6 @@
 /* Refuses a move or a sync whose source and target are the same objects, or
- * replicas of each other, and a copy that would land in a source. */
+ * replicas of each other, and a copy that would land in a source, even under
+ * another spelling. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -260,21 +261,61 @@ int copy_check_pending(const struct copy *c, const struct copy_pair *i,
 /* ---- keys that a store takes for one ---- */
 
 /* All markers of folders look alike, and a listing cannot tell them apart. */
-static bool is_twin(const struct copy *c, const struct copy_pair *i,
-                    const struct s3_info *there)
+static bool may_be_twin(const struct copy *c, const struct copy_pair *i)
 {
     const struct s3_object copy = {.key = i->to, .size = i->size};
 
     return c->direction == COPY_ACROSS && !objects_is_mark(&copy) &&
            strcmp(c->from.bucket, c->to.bucket) == 0 &&
-           strcmp(i->from, i->to) != 0 && i->etag != NULL &&
-           strcmp(i->etag, there->etag) == 0;
+           strcmp(i->from, i->to) != 0;
+}
+
+/* A move needs a name of its own for every copy. Other copies may replace what
+ * they like, except their source: rclone destroys an object that it copies onto
+ * itself. MinIO keeps it, and hides names that are in ordinary use. */
+static bool needs_names(const struct copy *c, const struct copy_pair *i)
+{
+    if (c->direction == COPY_DOWN || !c->o->clobber ||
+        target_keeps_keys(c->target)) {
+        return false;
+    }
+    if (c->o->move) {
+        return true;
+    }
+    return c->target->kind != REMOTE_MINIO && copy_within_bucket(c) &&
+           may_be_twin(c, i) && copy_rule_keys_alike(i->from, i->to);
+}
+
+/* Compares the source with what the target's name leads to. It reads the source
+ * anew, because a listing may have an older ETag, or none. */
+static int read_twin(const struct copy *c, const struct copy_pair *i,
+                     const struct s3_info *there, struct copy_names *out,
+                     struct err *err)
+{
+    const struct objects b = copy_objects(c, &c->from);
+    struct s3_info here;
+    int rc;
+
+    if (!may_be_twin(c, i)) {
+        return 0;
+    }
+    rc = s3_client_head_object(b.client, b.bucket, i->from, &here, err);
+    if (rc != 0) {
+        return s3_trial_is_refusal(rc) ? 0 : rc;
+    }
+    out->is_twin =
+        here.size == there->size && strcmp(here.etag, there->etag) == 0;
+    out->has_same_time = here.time_ms == there->time_ms;
+    s3_info_free(&here);
+    return out->is_twin
+               ? key_spelling(&b, NULL, i->from, there->size, &out->source, err)
+               : 0;
 }
 
 static int read_names(struct copy *c, const struct copy_pair *i,
-                      struct move_names *out, struct err *err)
+                      struct copy_names *out, struct err *err)
 {
-    struct objects b = copy_objects(c, &c->to);
+    const struct objects b = copy_objects(c, &c->to);
     struct s3_info there;
     int rc = s3_client_head_object(b.client, b.bucket, i->to, &there, err);
 
@@ -286,33 +327,37 @@ static int read_names(struct copy *c, const struct copy_pair *i,
     if (rc != 0) {
         return rc;
     }
-    out->is_twin = is_twin(c, i, &there);
-    out->has_same_time = i->time_ms / 1000 == there.time_ms / 1000;
-    rc = key_spelling(&b, &c->listed, i->to, there.size, &out->target, err);
-    s3_info_free(&there);
-    if (rc != 0 || !out->is_twin) {
-        return rc;
+    rc = read_twin(c, i, &there, out, err);
+    if (rc == 0 && (out->is_twin || !out->keeps_source)) {
+        rc = key_spelling(&b, &c->listed, i->to, there.size, &out->target, err);
     }
-    b = copy_objects(c, &c->from);
-    return key_spelling(&b, NULL, i->from, i->size, &out->source, err);
+    s3_info_free(&there);
+    return rc;
 }
 
 int copy_check_names(struct copy *c, const struct copy_pair *i, struct err *err)
 {
-    struct move_names names = {.is_twin = false};
-    int rc = read_names(c, i, &names, err);
+    struct copy_names names = {.keeps_source = !c->o->move};
+    int rc;
 
+    if (!needs_names(c, i)) {
+        return 0;
+    }
+    rc = read_names(c, i, &names, err);
     if (rc != 0) {
         return err_wrap(err, rc, "s3://%s/%s", c->to.bucket, i->to);
     }
     switch (copy_rule_start(names)) {
-        case MOVE_ONTO_ITSELF:
-            return err_set(err, ERR_DENIED,
-                           "s3://%s/%s: not moved: the store may take it for "
-                           "the same object as %s, because it does not list "
-                           "both names",
-                           c->from.bucket, i->from, i->to);
-        case MOVE_NAME_TAKEN:
+        case START_ONTO_ITSELF:
+            return err_set(
+                err, ERR_DENIED,
+                "s3://%s/%s: not %s: the store may take it for the "
+                "same object as %s, because %s list both names",
+                c->from.bucket, i->from, c->o->move ? "moved" : "copied", i->to,
+                names.source == SPELLING_OTHER || names.target == SPELLING_OTHER
+                    ? "it does not"
+                    : "you may not");
+        case START_NAME_TAKEN:
             return err_set(err, ERR_DENIED,
                            "%s: not moved: s3://%s does not list %s, but "
                            "serves an object by that name, which may be "

@@ -35,22 +35,28 @@ enum marker_step {
 /* @key matters only for an object. */
 enum marker_step copy_rule_marker(enum marker_target target, enum presence key);
 
-/* ---- before the copy of a move ---- */
+/* ---- before a copy ---- */
+
+/* Returns true if the keys differ only in what stores are known to disregard:
+ * case, punctuation, dot segments or Unicode forms. It errs towards true. */
+bool copy_rule_keys_alike(const char *a, const char *b);
 
 /* SPELLING_ANY means that the user may not look. */
-struct move_names {
+struct copy_names {
     enum spelling target;
-    /* The target's name leads to an object with the ETag of the source, in a
-     * bucket of the same name. */
+    /* The target's name leads to an object with the size and the ETag of the
+     * source, in a bucket of the same name. */
     bool is_twin;
     /* These matter only for a twin. */
     enum spelling source;
     bool has_same_time;
+
+    bool keeps_source; /* it is no move */
 };
 
-enum move_start { MOVE_WRITE, MOVE_NAME_TAKEN, MOVE_ONTO_ITSELF };
+enum copy_start { START_WRITE, START_NAME_TAKEN, START_ONTO_ITSELF };
 
-enum move_start copy_rule_start(struct move_names n);
+enum copy_start copy_rule_start(struct copy_names n);
 
 /* ---- after all copies of its batch ---- */
 

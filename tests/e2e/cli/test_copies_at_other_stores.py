@@ -116,11 +116,14 @@ def test_a_key_that_ends_in_a_slash_and_its_namesake_lose_no_bytes(t, objects):
 
 
 @pytest.mark.parametrize("key,spelling", [("k", "/k"), (COMPOSED, DECOMPOSED), (f"{COMPOSED}/k", f"{DECOMPOSED}/k")])
-def test_a_move_between_two_spellings_keeps_the_object(t, key, spelling):
+@pytest.mark.parametrize("command", ["cp", "mv"])
+def test_a_copy_between_two_spellings_keeps_the_object(t, command, key, spelling):
+    """rclone destroys an object that it copies onto itself, unless the object is small."""
+    only_copy = "only copy" * (MIB // 3)
     for source, target in (spelling, key), (key, spelling):
-        t.peer.send("PUT", f"{t.name}/{key}", body="only copy")
-        t.order("mv", f"{t.far}/{source}", f"{t.far}/{target}")
-        assert b"only copy" in (t.there(key), t.there(spelling))
+        t.peer.send("PUT", f"{t.name}/{key}", body=only_copy)
+        t.order(command, f"{t.far}/{source}", f"{t.far}/{target}")
+        assert only_copy.encode() in (t.there(key), t.there(spelling))
 
 
 def test_a_move_between_two_spellings_with_different_times_keeps_the_object(t):

@@ -201,11 +201,35 @@ def test_no_source_is_removed_before_its_rivals_are_written(t, upload):
 
 
 @pytest.mark.parametrize("source,target", [("K", "k"), ("k", "K"), ("D/k", "d/k")])
-def test_a_move_onto_another_spelling_of_itself_is_refused(t, source, target):
+@pytest.mark.parametrize("command", ["cp", "mv"])
+def test_a_copy_onto_another_spelling_of_itself_is_refused(t, command, source, target):
     t.put(source.lower())
     with IgnoresCase(t) as store:
-        t.fails(1, "the same object", "mv", f"{t.url}/{source}", f"{t.url}/{target}", "--endpoint", store.url)
-    assert t.keys() == [source.lower()]
+        t.fails(1, "the same object", command, f"{t.url}/{source}", f"{t.url}/{target}", "--endpoint", store.url)
+    assert t.keys() == [source.lower()] and "PUT" not in dict(store.asked)
+
+
+def test_a_repeated_copy_to_another_key_needs_no_exact_spelling(t):
+    t.put("from/k")
+    with IgnoresCase(t) as store:
+        for _ in "new", "replacing":
+            t.run("cp", "-r", f"{t.url}/from", f"{t.url}/TO", "--endpoint", store.url)
+    assert t.keys() == ["from/k", "to/k"] and ("HEAD", "TO/k") not in store.asked
+
+
+@pytest.mark.parametrize("listed", [b"", b'<ETag>"stale"</ETag>'])
+@pytest.mark.parametrize("command", ["cp -r", "mv -r", "sync"])
+def test_no_listed_etag_proves_that_two_spellings_are_two_objects(t, command, listed):
+    class ListsOtherETags(IgnoresCase):
+        def edit(self, request, headers, body):
+            if request.folder == "d":  # So that sync has something to copy.
+                body = re.sub(rb"<Size>\d+", b"<Size>999", body)
+            return re.sub(rb"<ETag>.*?</ETag>", listed, super().edit(request, headers, body))
+
+    t.put("d/k")
+    with ListsOtherETags(t) as store:
+        t.fails(1, "the same object", *command.split(), f"{t.url}/D", f"{t.url}/d", "--endpoint", store.url)
+    assert t.keys() == ["d/k"] and ("PUT", "d/k") not in store.asked
 
 
 def test_a_move_replaces_an_equal_object_and_needs_no_right_to_look(t):

@@ -42,35 +42,73 @@ static void a_marker_replaces_nothing(void **state)
     }
 }
 
-static void a_move_writes_only_to_a_name_of_its_own(void **state)
+static void keys_are_alike_but_for_their_spelling(void **state)
+{
+    static const struct {
+        const char *a, *b;
+        bool alike;
+    } rows[] = {
+        {"k", "/k", true},           {"a/./b/", "A//b", true},
+        {"x/../d", "d", true},       {"caf\xc3\xa9/k", "cafe\xcc\x81/k", true},
+        {"/", "\xcc", true},         {"p/src/x", "p//dst/x", false},
+        {"k", "k.bak", false},       {"cafe\xcc\x81", "bak", false},
+        {"2026/k", "2027/k", false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        EXPECT(rows[i].a, copy_rule_keys_alike(rows[i].a, rows[i].b),
+               rows[i].alike);
+        EXPECT(rows[i].b, copy_rule_keys_alike(rows[i].b, rows[i].a),
+               rows[i].alike);
+    }
+}
+
+static void no_copy_is_written_over_its_source(void **state)
 {
     static const struct {
         const char *name;
-        struct move_names names; /* target, twin, source, same time */
-        enum move_start start;
+        /* target, twin, source, same time, keeps its source */
+        struct copy_names names;
+        enum copy_start start;
     } rows[] = {
-        {"a free name", {.target = SPELLING_ABSENT}, MOVE_WRITE},
-        {"an old object", {.target = SPELLING_OWN}, MOVE_WRITE},
-        {"a write-only target", {.target = SPELLING_ANY}, MOVE_WRITE},
-        {"another key's object", {.target = SPELLING_OTHER}, MOVE_NAME_TAKEN},
+        {"a free name", {.target = SPELLING_ABSENT}, START_WRITE},
+        {"an old object", {.target = SPELLING_OWN}, START_WRITE},
+        {"a write-only target", {.target = SPELLING_ANY}, START_WRITE},
+        {"another key's object", {.target = SPELLING_OTHER}, START_NAME_TAKEN},
         {"an equal object",
-         {SPELLING_OWN, true, SPELLING_OWN, true},
-         MOVE_WRITE},
+         {SPELLING_OWN, true, SPELLING_OWN, true, false},
+         START_WRITE},
         {"/k to k",
-         {SPELLING_OWN, true, SPELLING_OTHER, true},
-         MOVE_ONTO_ITSELF},
+         {SPELLING_OWN, true, SPELLING_OTHER, true, false},
+         START_ONTO_ITSELF},
         {"k to /k",
-         {SPELLING_OTHER, true, SPELLING_OWN, true},
-         MOVE_ONTO_ITSELF},
+         {SPELLING_OTHER, true, SPELLING_OWN, true, false},
+         START_ONTO_ITSELF},
         {"a time for each spelling",
-         {SPELLING_OWN, true, SPELLING_OTHER, false},
-         MOVE_ONTO_ITSELF},
+         {SPELLING_OWN, true, SPELLING_OTHER, false, false},
+         START_ONTO_ITSELF},
         {"twins without a listing",
-         {SPELLING_ANY, true, SPELLING_ANY, true},
-         MOVE_ONTO_ITSELF},
+         {SPELLING_ANY, true, SPELLING_ANY, true, false},
+         START_ONTO_ITSELF},
         {"a repeated move without a listing",
-         {SPELLING_ANY, true, SPELLING_ANY, false},
-         MOVE_WRITE},
+         {SPELLING_ANY, true, SPELLING_ANY, false, false},
+         START_WRITE},
+        {"cp of k to /k",
+         {SPELLING_OTHER, true, SPELLING_OWN, true, true},
+         START_ONTO_ITSELF},
+        {"cp of /k to k",
+         {SPELLING_OWN, true, SPELLING_OTHER, false, true},
+         START_ONTO_ITSELF},
+        {"a repeated cp",
+         {SPELLING_OWN, true, SPELLING_OWN, true, true},
+         START_WRITE},
+        {"a repeated cp without a listing",
+         {SPELLING_ANY, true, SPELLING_ANY, true, true},
+         START_WRITE},
+        {"cp over another key's object",
+         {.target = SPELLING_OTHER, .keeps_source = true},
+         START_WRITE},
     };
 
     (void)state;
@@ -168,7 +206,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_marker_replaces_nothing),
-        cmocka_unit_test(a_move_writes_only_to_a_name_of_its_own),
+        cmocka_unit_test(keys_are_alike_but_for_their_spelling),
+        cmocka_unit_test(no_copy_is_written_over_its_source),
         cmocka_unit_test(a_source_goes_only_when_its_copy_was_seen),
         cmocka_unit_test(a_header_is_compared_by_its_meaning),
     };
