@@ -43,11 +43,11 @@ static struct {
      * read. After a start, this is the time of the last success. */
     uint64_t ended_ms;
     unsigned fails;
-    uint32_t process; /* tells a client whose results it reads */
     /* Any thread. The last command's rehearsal runs until @done is @asked. */
     atomic_ullong succeeded_ms, asked, done;
     pthread_mutex_t mutex;
     struct err failure; /* of that one, under the mutex */
+    uint32_t process;   /* tells a client whose results it reads; likewise */
 } r = {.mutex = PTHREAD_MUTEX_INITIALIZER, .failure = {"none was asked for"}};
 
 void rehearsal_ask(void)
@@ -226,7 +226,10 @@ static void *rehearse_open(void *store, struct job *job)
 {
     r.store = store;
     r.job = job;
+    /* A server answers `status` before its jobs have started. */
+    pthread_mutex_lock(&r.mutex);
     r.process = (uint32_t)rng_u64();
+    pthread_mutex_unlock(&r.mutex);
     note_success(false);
     r.ended_ms = r.succeeded_ms;
     return store;
