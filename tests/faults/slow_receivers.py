@@ -36,7 +36,7 @@ def shell(tmp_path):
 @pytest.fixture
 def here(shell):
     server = Server(shell, "here")
-    server.options["tls"], server.ca = "auto", f"{server.data}/identity/ca.crt"
+    server.options["tls"] = "auto"
     server.start()
     server.make_bucket("data", "versioned")
     return server

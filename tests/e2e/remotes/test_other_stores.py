@@ -77,7 +77,6 @@ class Uses:
         self.far = Endpoint(shell, port, peer.keys)  # where a mock may refuse
         self.url, self.here = self.far.url, Server(shell, f"here{port}")
         self.here.options |= {"gc-delay": "1s", "gc-interval": "1s", "tls": "auto"}
-        self.here.ca = f"{self.here.data}/identity/ca.crt"
         self.here.start()
         self.here.order(f"remote add far --url {self.url} --access-key {peer.keys[0]} --accept ids,times "
                         f"--secret-key-file {shell.write('secret', peer.keys[1])}")
