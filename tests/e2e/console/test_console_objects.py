@@ -442,12 +442,13 @@ def downloaded(page, button, path):
     return path
 
 
-@pytest.mark.parametrize("body", [gzip.compress(b"stays packed"), b"GWSE\x01\x00" + bytes(99)], ids=["packed", "sealed"])
-def test_a_download_has_the_stored_bytes(page, store, tmp_path, body):
+@pytest.mark.parametrize("name, body", [("packed", gzip.compress(b"stays packed")), ("sealed", b"GWSE\x01\x00" + bytes(99))],
+                         ids=["packed", "sealed"])
+def test_a_download_has_the_stored_bytes(page, store, tmp_path, name, body):
     """A sealed object may carry the Content-Encoding of what is inside it."""
-    store.client().create_bucket(Bucket="encoded")
-    store.client().put_object(Bucket="encoded", Key="a.json.gz", Body=body, ContentEncoding="gzip")
-    page.go("#/object/encoded/a.json.gz")
+    store.client().create_bucket(Bucket=name)
+    store.client().put_object(Bucket=name, Key="a.json.gz", Body=body, ContentEncoding="gzip")
+    page.go(f"#/object/{name}/a.json.gz")
     assert downloaded(page, "Download", tmp_path / "a.json.gz").read_bytes() == body
 
 
