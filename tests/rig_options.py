@@ -25,6 +25,7 @@ ALLOWED = {
 }
 # In these functions and constants, the option is the very thing that a test asks for by their name.
 ON_REQUEST = {
+    "tests/model/subjects/drives.py:accept_drive_at_new_path": "accept-new-drives",
     "tests/model/subjects/stalls.py:stall_log_reader": "log-level",
     "tests/rig/edge/edge_at_store.py:offline": "hours",
     "tests/rig/remotes/site_copies.py:restored": "accept-new-drives",

@@ -232,6 +232,7 @@ class Server(Endpoint, Daemon):
         Endpoint.__init__(self, shell, free_port(), ROOT_KEYS)
         Daemon.__init__(self, shell, name)
         self.data, self.drives, self.options = name, [], dict(OPTIONS)
+        self.launched_drives = []
         self.env = {"GODWIT_ACCESS_KEY_ID": self.keys[0], "GODWIT_SECRET_ACCESS_KEY": self.keys[1]}
 
     @property
@@ -249,6 +250,7 @@ class Server(Endpoint, Daemon):
         return f"{self.folders} {shlex.join(f'--{name}={value}' for name, value in options.items())}"
 
     def launch(self, more=""):
+        self.launched_drives = list(self.drives)
         self.spawn(f"godwit server {self.arguments} {more}", **self.env)
 
     def is_ready(self):

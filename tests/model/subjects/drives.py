@@ -218,15 +218,31 @@ def enlarge_disk(w, drive):
     w.shell.must(f"mount -o remount,size={2 * disk_bytes(w)} {pick(w, drive)[1]}")
 
 
-@step(weight=0.5)
-def add_drive(w):
-    need(w.is_cluster and not w.failures)
+def has_vacant_place(server):
+    """Has a drive been removed that the server was started with?"""
+    return not set(server.launched_drives) <= set(server.drives)
+
+
+def restart_with_new_drive(w, options=""):
     server, path = w.store, w.ledger.name(f"{w.store.name}-drive")
     server.stop()
     new_disk(w, path)
     server.drives.append(path)
-    server.start()
+    server.start(options)
     server.order("cluster rebalance")
+
+
+@step(weight=0.5)
+def add_drive(w):
+    need(w.is_cluster and not w.failures and not has_vacant_place(w.store))
+    restart_with_new_drive(w)
+
+
+@step(weight=0.5)
+def accept_drive_at_new_path(w):
+    """A new path in the place of a removed drive looks like a mistyped option, so the manual has it confirmed."""
+    need(w.is_cluster and not w.failures and has_vacant_place(w.store))
+    restart_with_new_drive(w, "--accept-new-drives")
 
 
 @step("drive drain", "drive rm", drive=NUMBERS)
