@@ -32,6 +32,10 @@ def endpoints(w):
     return [("127.0.0.1", server.port) for server in w.servers]
 
 
+def has_busy_clients(w):
+    return "races" in w.subjects and w.races.load is not None
+
+
 @step(weight=8)
 def start_clients(w):
     need(not w.races.load)

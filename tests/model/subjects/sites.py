@@ -12,7 +12,7 @@ from model.subjects.backups import restore_server
 from model.subjects.health import alarms
 from model.subjects.locks import lift_locks, shows_lock
 from model.subjects.objects import write
-from model.subjects.races import stop_clients
+from model.subjects.races import has_busy_clients, stop_clients
 
 SCOPE = Scope(excused={"sites with bucket=plain": "Sites replicate only buckets with versions."})
 SHARED_SUBJECTS = {"health", "objects", "sites", "rights", "erasure", "locks"}
@@ -92,7 +92,7 @@ def join_site(w):
 @step("site leave", weight=1.5)
 def leave_site(w):
     need(("site" in w.troubles or not w.troubles) and "site" in w.copies)
-    if is_connected(w) and "races" in w.subjects and w.races.load:  # the guide says to pause busy clients
+    if is_connected(w) and has_busy_clients(w):  # the guide says to pause busy clients
         stop_clients(w)
         await_sync(w)
     del w.copies["site"]

@@ -2,6 +2,7 @@
 from model.ledger import Content
 from model.machines import ANONYMOUS
 from model.rules import Fault, Rule, Scope, need, step, wait_for
+from model.subjects.races import has_busy_clients
 from model.subjects.servers import NUMBERS, VOTERS, lose_server
 from model.subjects.views import PROBES, REPAIR_SOON_S, metric
 
@@ -18,8 +19,10 @@ def total(servers, name):
     return sum(metric(server.get("-/metrics", keys=ANONYMOUS).body.decode(), name) for server in servers)
 
 
-def collects_garbage(w):
-    return w.store.options["gc-delay"] == "1s" and not total(w.usable, "godwit_deletion_paused")
+def garbage_runs_out(w):
+    """Busy clients replace data all the time, so beside them there is no moment without garbage."""
+    return (w.store.options["gc-delay"] == "1s" and not has_busy_clients(w)
+            and not total(w.usable, "godwit_deletion_paused"))
 
 
 def live_bytes_without_garbage(w):
@@ -44,7 +47,7 @@ def check_that_overwrites_leave_nothing(w):
 
 @step(weight=2)
 def overwrite_often(w):
-    need(all(name.startswith("down") for name in w.troubles) and w.must_serve and collects_garbage(w))
+    need(all(name.startswith("down") for name in w.troubles) and w.must_serve and garbage_runs_out(w))
     check_that_overwrites_leave_nothing(w)
 
 
@@ -56,7 +59,7 @@ def be_slow_to_find_a_spare_part(w):
 
 @step(weight=2, server=NUMBERS)
 def overwrite_during_long_absence(w, server):
-    need(len(w.servers) >= VOTERS and not w.troubles and w.promise.servers and collects_garbage(w))
+    need(len(w.servers) >= VOTERS and not w.troubles and w.promise.servers and garbage_runs_out(w))
     lose_server(w, server)
     be_slow_to_find_a_spare_part(w)
     wait_for(lambda: all(each.is_ready() and each.get("").status == 200 for each in w.usable))
