@@ -13,6 +13,7 @@
 #undef _FILE_OFFSET_BITS /* it would give stat the name of stat64 */
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <semaphore.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,10 +49,16 @@ __attribute__((constructor)) static void clock_shim_open(void)
 
 int clock_gettime(clockid_t id, struct timespec *out)
 {
+    int is_time_of_day = id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE;
+
+    /* A sanitizer's allocator asks during the start, and dlsym would call that
+     * allocator again. */
+    if (!real_gettime && !is_time_of_day)
+        return (int)syscall(SYS_clock_gettime, id, out);
     if (!real_gettime) /* called by another library's start */
         clock_shim_open();
     int rc = real_gettime(id, out);
-    if (rc == 0 && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
+    if (rc == 0 && is_time_of_day) {
         int64_t now =
             out->tv_sec * SECOND + out->tv_nsec + (shift ? *shift : 0);
         out->tv_sec = now / SECOND + date_shift_s;
@@ -87,13 +94,24 @@ time_t time(time_t *out)
     return now.tv_sec;
 }
 
+/* Portable builds of Python wait for a lock until a time of day, which the
+ * kernel compares with its own clock. */
+int sem_timedwait(sem_t *restrict semaphore,
+                  const struct timespec *restrict deadline)
+{
+    struct timespec real = *deadline;
+
+    real.tv_sec -= date_shift_s;
+    return sem_clockwait(semaphore, CLOCK_REALTIME, &real);
+}
+
 /* ---- the times of files, which the kernel sets by its own clock ---- */
 
 /* Installed files keep their times, or Python would compile its modules anew at
  * each start. */
 static int is_installed(const char *path)
 {
-    return strncmp(path, "/usr/", 5) == 0;
+    return strncmp(path, "/usr/", 5) == 0 || strstr(path, "/lib/python3.");
 }
 
 /* Defines @name to call the C library's, and to move the times in *st. */
@@ -121,13 +139,24 @@ static int is_installed(const char *path)
 STATS()
 STATS(64)
 
-/* The ThreadSanitizer of clang 14 turns fstat64 into this older call. */
-int __fxstat64(int version, int fd, struct stat64 *st);
-int __fxstat64(int version, int fd, struct stat64 *st)
-{
-    (void)version;
-    return fstatat64(fd, "", st, AT_EMPTY_PATH);
-}
+/* Portable builds of Python use these older calls, and the ThreadSanitizer of
+ * clang 14 turns fstat64 into one. */
+#define OLD_STAT(name, parameters, call) \
+    int name parameters;                 \
+    int name parameters                  \
+    {                                    \
+        (void)version;                   \
+        return call;                     \
+    }
+OLD_STAT(__xstat64, (int version, const char *path, struct stat64 *st),
+         fstatat64(AT_FDCWD, path, st, 0))
+OLD_STAT(__lxstat64, (int version, const char *path, struct stat64 *st),
+         fstatat64(AT_FDCWD, path, st, AT_SYMLINK_NOFOLLOW))
+OLD_STAT(__fxstat64, (int version, int fd, struct stat64 *st),
+         fstatat64(fd, "", st, AT_EMPTY_PATH))
+OLD_STAT(__fxstatat64,
+         (int version, int fd, const char *path, struct stat64 *st, int flags),
+         fstatat64(fd, path, st, flags))
 
 static int set_times(int fd, const char *path, const struct timespec *times,
                      int flags)
