@@ -40,7 +40,8 @@ HARDEN_LINK := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 # links the hundreds of unit tests in a third of the time.
 SAN_LINK := -fsanitize=$(SAN) $(if $(findstring clang,$(CC)),,-static-libasan -static-libubsan -static-libtsan) \
     $(if $(shell command -v ld.lld),-fuse-ld=lld)
-ALL_CFLAGS = -std=c11 $(WARN) $(WERROR) $(CFLAGS) -fno-omit-frame-pointer -pthread \
+# This is C23, by the name that Debian 12's compilers know too. They build for ARM devices.
+ALL_CFLAGS = -std=c2x $(WARN) $(WERROR) $(CFLAGS) -fno-omit-frame-pointer -pthread \
              $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all,$(HARDEN))
 ALL_LDFLAGS = $(LDFLAGS) -pthread $(if $(SAN),$(SAN_LINK),$(HARDEN_LINK)) \
               $(if $(filter %/covered.o,$^),-Wl$(comma)--wrap=_exit)

@@ -54,7 +54,7 @@ static void on_error(rd_kafka_t *kafka, int code, const char *reason, void *arg)
     }
 }
 
-static int unreachable(const struct broker *b, struct err *err)
+static int set_unreachable(const struct broker *b, struct err *err)
 {
     if (b->denied &&
         strstr(b->trouble.text, "credentials with SASL mechanism SCRAM") !=
@@ -191,7 +191,7 @@ static int find_topic(struct broker *b, uint64_t deadline_ms, struct err *err)
     return state != RD_KAFKA_RESP_ERR_NO_ERROR
                ? err_set(err, ERR_UNAVAILABLE, "topic %s: %s", name,
                          rd_kafka_err2str(state))
-               : unreachable(b, err);
+               : set_unreachable(b, err);
 }
 
 int broker_connect(const struct broker_target *t,
@@ -236,7 +236,7 @@ int broker_publish(struct broker *b, const struct protocol_message *messages,
     }
     while (b->refusal == 0 && b->delivered < count) {
         if (clock_mono_ms() >= deadline_ms) {
-            return unreachable(b, err);
+            return set_unreachable(b, err);
         }
         rd_kafka_poll(b->kafka, broker_left_ms(deadline_ms));
     }

@@ -53,7 +53,7 @@ def snapshots_go_on(leader, making):
 @pytest.fixture(scope="module")
 def library(tmp_path_factory):
     path = tmp_path_factory.mktemp("library") / "held_copy.so"
-    subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", path,
+    subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", path,
                     ROOT / "tests/rig/cluster/held_copy.c"], check=True)
     return path
 

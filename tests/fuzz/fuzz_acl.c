@@ -33,7 +33,7 @@ static int find(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
     for (size_t i = 0; i < given_count; i++) {
         owner_id(given[i], known);
         if (strcmp(known, id) == 0) {
-            snprintf(name, ACL_NAME_MAX + 1, "%s", given[i]);
+            memcpy(name, given[i], sizeof given[i]);
             return 0;
         }
     }

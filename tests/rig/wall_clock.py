@@ -21,7 +21,7 @@ def library(folder):
     path = os.path.join(folder, LIBRARY)
     if not os.path.exists(path):
         subprocess.run(
-            ["gcc", "-std=c11", "-D_GNU_SOURCE", "-O2", "-shared", "-fPIC",
+            ["gcc", "-std=c2x", "-D_GNU_SOURCE", "-O2", "-shared", "-fPIC",
              "-o", path, os.path.join(HERE, "clock_shim.c")], check=True)
     return path
 

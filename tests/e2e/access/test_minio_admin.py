@@ -287,7 +287,7 @@ def test_a_narrowed_key_of_root_changes_no_rights(store, root):
 
 def test_no_key_is_made_if_the_reply_cannot_be_encrypted(make_server, tmp_path):
     library = str(tmp_path / "failing_argon2.so")
-    run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
         os.path.join(os.path.dirname(__file__), "failing_argon2.c"))
     store = make_server("--minio-admin", env={"LD_PRELOAD": preload(library)})
     assert Admin(store, *store.credentials).send("PUT", "add-service-account", {}).status >= 500

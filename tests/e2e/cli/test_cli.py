@@ -385,7 +385,7 @@ def test_output_that_does_not_arrive(server):
 
 def test_output_that_is_refused_only_at_its_close(server, tmp):
     library = os.path.join(tmp, "failing_close.so")
-    run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
         os.path.join(os.path.dirname(__file__), "failing_close.c"))
     server.cli("mb", "s3://cli-close")
     server.client().put_object(Bucket="cli-close", Key="a", Body=b"only copy")

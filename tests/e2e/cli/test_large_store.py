@@ -61,7 +61,7 @@ def test_rebalance_waits_for_a_server_that_is_joining(server):
     ({"state": "fresh", "starting": True}, b"has not finished its start")])
 def test_rebalance_ends_and_names_a_server_that_never_starts(server, tmp_path, record, said):
     library = str(tmp_path / "instant_sleep.so")
-    run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
         os.path.join(os.path.dirname(__file__), "instant_sleep.c"))
     status = json.dumps({"records": [{"server": 4, **record}, {"server": 5, **record}],
                          "cluster": {"servers": [{"id": 4, "name": "dora"}, {"id": 5, "name": "emil"}]}})

@@ -134,7 +134,8 @@ def test_a_bill_of_materials_names_the_release_and_the_source_of_each_package(tm
     for name in "musl", "mbedtls":
         (tmp_path / name / "debian").mkdir(parents=True)
         (tmp_path / name / "debian/changelog").write_text(f"{name} (1.2-3) unstable; urgency=low\n")
-    text = subprocess.check_output([f"{ROOT}/packaging/sbom.sh", "edge", "1", "static", "gcc", tmp_path / "musl", tmp_path / "mbedtls"])
+    text = subprocess.check_output([f"{ROOT}/packaging/sbom.sh", "edge", "1", "static", "/usr/bin/gcc",  # Debian's
+                                    tmp_path / "musl", tmp_path / "mbedtls"])
     packages = {p["name"]: p for p in json.loads(text)["packages"]}
     assert (packages["debian"]["SPDXID"], packages["debian"]["versionInfo"]) == ("SPDXRef-OperatingSystem", "13")
     for name, release in ("musl", 12), ("mbedtls", 13):

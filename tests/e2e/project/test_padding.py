@@ -34,7 +34,7 @@ void assigned(struct padded p) { struct { struct padded all[4]; char c; void *en
 
 def suspect_functions(source):
     dump = subprocess.run(
-        ["gcc", "-std=c11", "-w", "-I.", f"-I{os.path.dirname(GODWIT)}", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64",
+        ["gcc", "-std=c2x", "-w", "-I.", f"-I{os.path.dirname(GODWIT)}", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64",
          '-DGODWIT_VERSION="0"', '-DGODWIT_COMMIT="0"',
          "-ftrivial-auto-var-init=zero", "-fdump-tree-lower=stdout", "-S", "-o", os.devnull, source],
         cwd=ROOT, check=True, capture_output=True, text=True).stdout

@@ -310,7 +310,7 @@ def test_who_connects_while_it_stops_does_not_wait(make_server):
 def test_a_request_that_comes_as_it_stops_ends_nothing(tmp_path, make_server):
     """One that a worker would have, on a connection that was idle."""
     library, slow = str(tmp_path / "slow_loop.so"), tmp_path / "slow"
-    run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
         os.path.join(os.path.dirname(__file__), "slow_loop.c"))
     s = make_server("--io-threads", "1",
                     env={"LD_PRELOAD": preload(library), "GODWIT_TEST_SLOW": str(slow)})

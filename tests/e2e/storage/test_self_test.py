@@ -45,7 +45,7 @@ FAULTS = {
 def with_wrong(tmp_path_factory):
     """Returns the environment in which a function is wrong."""
     library = tmp_path_factory.mktemp("library") / "wrong.so"
-    run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", str(library),
+    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", str(library),
         str(ROOT / "tests/rig/storage/wrong_library.c"))
     return lambda function: {"LD_PRELOAD": preload(library), "WRONG": function}
 

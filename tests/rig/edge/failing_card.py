@@ -11,7 +11,7 @@ BLOCK = 4096
 class FailingCard:
     def __init__(self, folder):
         self.library, self.path = os.path.join(folder, "failing_card.so"), pathlib.Path(folder, "card-fault")
-        subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", self.library,
+        subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", self.library,
                         pathlib.Path(__file__).with_suffix(".c")], check=True)
 
     def env(self):

@@ -109,7 +109,7 @@ class Process:
     def __init__(self, folder: str, name: str) -> None:
         library = os.path.join(folder, "heap_gauge.so")
         if not os.path.exists(library):
-            subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+            subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
                             os.path.join(os.path.dirname(__file__), "heap_gauge.c")], check=True)
         self.heap_path = os.path.join(folder, f"{name}.heap")
         # What malloc keeps in each thread's cache would count as allocated.

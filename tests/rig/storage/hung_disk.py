@@ -11,7 +11,7 @@ ALL_CALLS = "look read write"
 def build_library(folder, name="hung_disk"):
     """Builds the library @name from its source beside this file."""
     library = f"{folder}/{name}.so"
-    subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+    subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
                     pathlib.Path(__file__).with_name(f"{name}.c")], check=True)
     return library
 

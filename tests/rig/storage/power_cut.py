@@ -12,7 +12,7 @@ RECORD = struct.Struct("=QQQ")
 
 def build_library(folder):
     library = f"{folder}/power_cut.so"
-    subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+    subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
                     pathlib.Path(__file__).with_suffix(".c")], check=True)
     return library
 

@@ -28,11 +28,13 @@
 #include "meta/tables/users/command_user.h"
 #include "tests/lib/command_golden.h"
 #include "tests/lib/commands.h"
+#include "tests/lib/fixed_id.h"
 
 #define GOLDEN "tests/golden/commands/all-admin-v9.bin"
 
-static const struct command_drive drives[] = {{U32(2), "one-0123456789AB"},
-                                              {U32(3), "two-0123456789AB"}};
+static const struct command_drive drives[] = {
+    {U32(2), FIXED_ID("one-0123456789AB")},
+    {U32(3), FIXED_ID("two-0123456789AB")}};
 
 static void servers(void)
 {

@@ -16,16 +16,17 @@
 #include "base/files/fs.h"
 #include "node/drive_identity.h"
 #include "tests/lib/fake_disk.h"
+#include "tests/lib/fixed_id.h"
 
 #define GOLDEN "tests/golden/drive-v1.bin"
 
-static const uint8_t cluster[16] = "0123456789abcdef";
+static const uint8_t cluster[16] = FIXED_ID("0123456789abcdef");
 
 static void golden_identity_is_decoded_and_written_again(void **state)
 {
     const struct drive_identity id = {.drive = 513,
                                       .created_ms = 1795000000123,
-                                      .cluster = "0123456789abcdef"};
+                                      .cluster = FIXED_ID("0123456789abcdef")};
     uint8_t bytes[DRIVE_IDENTITY_BYTES];
     struct drive_identity back;
     struct buf golden = {0};

@@ -21,6 +21,7 @@
 #include "crypto/digest.h"
 #include "node/segment.h"
 #include "node/shard_index.h"
+#include "tests/lib/fixed_id.h"
 
 #define GOLDEN "tests/golden/segment-v1.bin"
 #define SEQUENCE 41
@@ -43,7 +44,7 @@ static const struct segment_header header = {
     .segment_bytes = 1 << 20,
     .drive = 5,
     .in_use = true,
-    .cluster = "0123456789abcdef",
+    .cluster = FIXED_ID("0123456789abcdef"),
 };
 
 static uint8_t data[LARGE];
