@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the main loads beside the previous release, and names what has become slower.
 
 usage: make bench-compare [VARIABLE=VALUE ...]

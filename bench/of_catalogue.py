@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a large catalogue costs: how long a stop takes with many small objects, and
 how a database shrinks after most of them were deleted.
 usage: GODWIT=build/godwit bench/of_catalogue.py [OBJECTS [ROUNDS]]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the check for missing shards costs after a start, as a store grows.
 usage: GODWIT=build/godwit bench/of_check.py [OBJECTS ...]
 

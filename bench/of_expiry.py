@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What expiring many objects costs the others: PUTs of 4 KiB over 32 connections
 into one bucket, while a rule empties another and while none does, taking turns.
 usage: GODWIT=build/godwit bench/of_expiry.py [ROUNDS [OBJECTS [WINDOWS]]]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Counts the instructions and system calls of a small GET. It needs valgrind.
 usage: GODWIT=build/godwit bench/of_instructions.py [OTHER PROGRAM ...]
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the catalogue's mirror costs PUTs, and how long a recovery from it takes.
 usage: GODWIT=build/godwit bench/of_mirror.py puts BEFORE [FOLDER]
        GODWIT=build/godwit bench/of_mirror.py recovery [OBJECTS ...]

@@ -34,7 +34,8 @@ USAGE = ["/usr/bin/time", "--format=%M %U %S", "--output"]
 
 def install(folder: pathlib.Path) -> pathlib.Path:
     """Installs the package into @folder, and returns the Python that has its dependencies."""
-    venv = subprocess.check_output([ROOT / "tests/python/environment.sh"], text=True).strip()
+    venv = subprocess.check_output([ROOT / "packaging/venv.sh", "tests/requirements.txt", "tests/python/requirements.txt"],
+                                   text=True).strip()
     python = pathlib.Path(venv, "bin/python")
     subprocess.run([python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-index", "--no-deps",
                     "--no-build-isolation", "--target", folder, ROOT / "python"], check=True)

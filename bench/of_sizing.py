@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What an object costs in the catalogue and in memory.
 usage: GODWIT=build/godwit bench/of_sizing.py [OBJECTS]
 

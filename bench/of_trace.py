@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a trace costs a small request, in instructions. It needs valgrind.
 usage: GODWIT=build/godwit bench/of_trace.py [PROGRAM WITHOUT TRACING]
 

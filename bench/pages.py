@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Puts a benchmark's report into the page of its subject in bench/results.
 
 usage: bench/pages.py NAME < REPORT

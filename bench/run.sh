@@ -22,7 +22,7 @@
 # peers-plain, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets in peers-costs.
 # copies needs minio, rclone and 16 GB below /tmp. It copies BENCH_OBJECTS (4000) small objects,
 # and BENCH_LARGE_MIB (2048) of large ones.
-# proxy and python need ffmpeg, and take BENCH_LARGE_MIB as the size of their video.
+# proxy and python need ffmpeg, and take BENCH_LARGE_MIB as the size of their video. python needs Python 3.15.
 # fleet needs root for its MinIO, and 12,000 open files. BENCH_DEVICES ("1000 10000") has
 # the sizes of its fleets, and listeners takes the last. listening simulates BENCH_HOURS (36).
 # failures needs root and nftables, and lets each failure last for 15 seconds by default.
@@ -34,4 +34,4 @@ cd "$(dirname "$0")/.."
 export GODWIT
 PYTHONDONTWRITEBYTECODE=1
 export PYTHONDONTWRITEBYTECODE
-exec "${PYTHON:-/usr/bin/python3}" bench/bench.py "$@"
+exec "${PYTHON:-$(packaging/python.sh)}" bench/bench.py "$@"

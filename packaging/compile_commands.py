@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Turn the output of `make --dry-run` into a compilation database (compile_commands.json)."""
 import json
 import os

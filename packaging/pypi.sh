@@ -1,14 +1,14 @@
 #!/bin/sh
 # Provide one wheel of PyPI as build/pypi/NAME. That is a link into the user's cache, so
-# that each version is fetched and unpacked once for all checkouts.
+# that each version is fetched and unpacked once for each Python, and serves all checkouts.
 # usage: pypi.sh NAME VERSION [with-dependencies]
 set -eu
 cd "$(dirname "$0")/.."
 link=build/pypi/$1
-[ "$(cat "$link/version" 2>/dev/null)" != "$2" ] || exit 0
-python=${PYTHON:-/usr/bin/python3}
+python=${PYTHON:-$(packaging/python.sh)}
 platform=$("$python" -c 'import sysconfig; print(sysconfig.get_config_var("SOABI"))')
 folder=${XDG_CACHE_HOME:-$HOME/.cache}/godwit/pypi/$platform/$1-$2
+[ "$(readlink "$link")" != "$folder" ] || [ ! -e "$link/version" ] || exit 0
 alone=--no-deps
 [ $# = 2 ] || alone=
 mkdir -p build/pypi "${folder%/*}"

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Refuse calls between folders that the MAY_* lines of the Makefile do not allow.
 
 usage: calls.py BUILD

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the tests that reach the files which you have changed, and says why it chose each.
 
 usage: make test-changed [BASE=COMMIT] [LIST=1]
@@ -47,7 +47,7 @@ MODEL = ("test_model.py", "test_replay_devices.py", "test_replay_others.py", "te
 WHOLE_PRODUCT = (*MODEL, "test_documented.py", "test_cli_json.py")
 # Every test is built or run by these.
 FOUNDATION = ("Makefile", "packaging/hardening.sh", "tests/run.py", "tests/preloaded.py", "tests/pytest.ini",
-              "tests/sanitized.c")
+              "tests/sanitized.c", ".python-version", "packaging/python.sh", "packaging/venv.sh", "tests/requirements.txt")
 # The programs in these folders have commands of their own, such as `make fresh-test`.
 RUN_SEPARATELY = ("bench/", "tests/faults/", "tests/fresh/", "tests/fuzz/", "tests/interop/", "tests/journey/",
                   "tests/seeded/", "tests/soak/", "python/", "tests/python/")

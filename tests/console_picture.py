@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -B
+#!/usr/bin/env -S python3 -B
 """Takes the README's picture of the console, docs/console.png, with Chromium.
 
 Three servers get a light load for an hour, which is the shortest period that the overview's

@@ -47,7 +47,7 @@ tests/rig_options.py || exit 1
 
 # Findings as "file:line: what".
 {
-    sources '*.py' | xargs pyflakes3
+    sources '*.py' | xargs python3 -m pyflakes
     scripts | xargs shellcheck -f gcc
     tsc --allowJs --checkJs --noEmit --strict --noUnusedLocals \
         --noUnusedParameters --noImplicitReturns --target es2022 \

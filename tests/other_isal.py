@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Run the unit tests of the erasure codes and the digests with several releases of isa-l.
 
 usage: tests/other_isal.py

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Writes the reference pages in docs/ from what the programs themselves say.
 
 usage: tests/reference.py [BUILD]

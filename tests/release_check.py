@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs every check that a release needs, in parts, and records each result with its commit.
 
 usage: make release-check [STAGES="STAGE-OR-PART ..."]

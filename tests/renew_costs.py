@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Renews tests/costs.txt from the output of tests/run.py.
 
 usage: tests/renew_costs.py LOG...

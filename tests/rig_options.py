@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Refuse options with which shared rigs would hide the defaults. usage: rig_options.py [ROOT]
 
 Most users run the defaults, and an option in a rig changes hundreds of tests at once. So the rigs give

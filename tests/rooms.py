@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Check the order of the rooms of a folder. usage: rooms.py FOLDER...
 
 A room is a folder in a folder. Rooms may include the headers that stand at the

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Run tests from one queue, the longest first, and count them.
 
 usage: run.py [--jobs N] [--sim-seconds N] [--hung-seconds N] TEST...

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Run a command, and now and then stop it and its children for a moment.
 
 usage: stall.py RUN-MS STALL-MS COMMAND...

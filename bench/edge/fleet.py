@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Times what an operator does with a large fleet, on one server.
 
 usage: GODWIT=build/godwit bench/edge/fleet.py [DEVICES]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Times a parcel's way to twenty devices, beside twenty parallel curl downloads.
 
 usage: GODWIT=build/godwit bench/edge/parcels.py

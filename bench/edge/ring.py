@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures what a kept clip costs the flash, and how a ring of 1 TiB starts.
 
 usage: GODWIT=build/godwit bench/edge/ring.py

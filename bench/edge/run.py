@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measure the agent beside what the disk and SQLite can do, in one run.
 
 usage: bench/edge/run.py [SECONDS [ROUNDS]] > REPORT, or make bench-edge

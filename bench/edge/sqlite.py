@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Objects of 1 KiB that SQLite makes durable in a second: WAL, synchronous FULL.
 
 usage: bench/edge/sqlite.py N SECONDS FOLDER      N inserts a transaction

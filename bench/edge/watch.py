@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how fast small watched files are stored, and what files and lines cost the flash, beside an earlier agent.
 
 usage: GODWIT=build/godwit bench/edge/watch.py EARLIER-AGENT

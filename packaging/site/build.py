@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Builds the manual as a searchable site, with MkDocs in strict mode.
 
 usage: packaging/site/build.py FOLDER     (the site replaces FOLDER/site)

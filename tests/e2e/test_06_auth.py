@@ -87,7 +87,6 @@ def test_anonymous_is_denied(raw, server, bucket):
 def test_tampered_body(raw, bucket):
     for size in (10, 100000):
         body = blob(size)
-        import hashlib
         reply = raw.request("PUT", bucket, "k", body=body[:-1] + b"!",
                             payload=hashlib.sha256(body).hexdigest())
         assert (reply.status, reply.code) == (400,

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Exactly once, whatever is killed (P6): an agent under load and a real store,
 each ended by kill -9 at a random moment, again and again.
 

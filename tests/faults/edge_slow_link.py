@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A device delivers over a link of 100 bytes a second in each direction, with the
 default options of agent and store, and without being told the speed.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A cluster upgrades while its bucket is linked in both directions (R1, R3, R4).
 
     tests/faults/link_upgrade.py --old PATH

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Move a bucket into three servers while their leaders are killed. usage: move_cluster.py
 
 Clients write and delete in the old store meanwhile, and later in the new one. At the end

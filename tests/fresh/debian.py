@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Fresh Debian systems, as folders. Needs root.
 
 usage: debian.py 12|13 COMMAND...

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Make release-VERSION.tar.xz and interface-VERSION.txt with the programs of that release.
 
 usage: tests/golden/make_release.py VERSION      (0.2.0 or later)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Writes valid and damaged sealed files, which every reader must judge alike.
 
 usage: tests/golden/make_seal_vectors.py

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Goal: under the name `minio`, Godwit answers as a real MinIO does, except where the list of differences says why not.
 
 Method: both get the requests of rig/beside_minio/scenes.py. Each difference must be in rig/beside_minio/listed.py,

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the everyday commands of MinIO's mc against a real MinIO and against Godwit.
 
     tests/interop/everyday_mc.py --minio PATH --mc PATH

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compare what generated policies allow in a real MinIO and, translated, in Godwit.
 
     tests/interop/minio_policies.py --minio PATH [--seed N] [--seconds N]

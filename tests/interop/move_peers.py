@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Move buckets in from the real MinIO and SeaweedFS, check them as a client, and time each step.
 
     tests/interop/move_peers.py --minio PATH --weed PATH [--objects 1300] [--bytes 16384]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Events to the real Kafka and RabbitMQ, which are too heavy for `make test-all`.
 
     make soak-brokers

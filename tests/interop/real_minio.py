@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Replication with a real MinIO, in both directions at once (R3, R6).
 
     tests/interop/real_minio.py --minio PATH --mc PATH

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the proxy configurations that docs/reference/APPS.md prints, with the real proxies.
 
     tests/interop/real_proxies.py [nginx] [haproxy] [caddy] [traefik]

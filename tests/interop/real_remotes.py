@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Replicates to a real MinIO and a real SeaweedFS, and checks the links (R1, R5, R6).
 
     tests/interop/real_remotes.py --minio PATH --weed PATH

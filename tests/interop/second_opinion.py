@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares a server's decisions with those of Cloud Copilot's simulator of AWS IAM.
 
 Each round gives a user random policies, sends one request to S3 or IAM, and asks the

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A year in a small company, with default settings and real programs. usage: year.py
 
 chapters.py says what happens, and stocktaking.py what must hold in the end. It needs root.

@@ -12,7 +12,7 @@ from model.ledger import BUCKET, Content, Fate
 from model.machines import ANONYMOUS, Daemon, Endpoint, Server, succeeded
 from model.rules import PATIENCE_S, Fault, Rule, wait_for
 from rig.ports import free_port
-from rig.util import children
+from rig.util import children, pidfd_open
 
 PREFIX = "fleet/dev/"
 PLACE = f"{BUCKET}/{PREFIX}"
@@ -139,7 +139,7 @@ class Device(Endpoint, Daemon):
         if signal == "KILL":
             self.uncounted |= {"reading", "file"} if "--watch-leave" in self.options else {"reading"}
         self.was_killed |= signal == "KILL"
-        agents = list(map(os.pidfd_open, self.launched()))
+        agents = list(map(pidfd_open, self.launched()))
         super().stop(signal)
         for agent in agents:  # It ends after a killed launcher, and has its files open until then.
             has_ended = select.select([agent], [], [], PATIENCE_S)[0]

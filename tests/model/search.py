@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs random histories of the whole product, or replays some. Exits with 1 if it finds a fault
 that tests/model/expected.py does not list, or if no two things overlapped in a search that could have
 had them. GODWIT names the server, beside which the agent is.

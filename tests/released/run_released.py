@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Run the last release's own end-to-end tests against the present programs.
 
 usage: run_released.py [--jobs N] [--list] PATH... [-- PYTEST-ARGUMENT...]
@@ -28,7 +28,9 @@ from rig.releases.release import RELEASES  # noqa: E402
 from rig.server import GODWIT  # noqa: E402
 
 LAST = RELEASES[-1]
-FETCHED = ("build/pypi", "build/duckdb")  # by make deps-readers
+# The release's tests were written for Debian's Python, its modules and its compiler.
+RELEASE_PYTHON = "/usr/bin/python3"
+RELEASE_TOOLS = {"PYTHON": RELEASE_PYTHON, "PATH": f"/usr/bin:{os.environ['PATH']}"}
 
 
 def check_out(tree: pathlib.Path) -> None:
@@ -36,9 +38,12 @@ def check_out(tree: pathlib.Path) -> None:
     subprocess.run(["git", "clone", "--quiet", "--shared", "--no-checkout", ROOT, tree], check=True)
     subprocess.run(["git", "checkout", "--quiet", "--detach", LAST.commit], cwd=tree, check=True)
     tree.chmod(0o755)  # Some tests run programs as another user.
-    (tree / "build").mkdir()
-    for name in FETCHED:
-        (tree / name).symlink_to(ROOT / name)
+
+
+def fetch_readers(tree: pathlib.Path) -> None:
+    """The release names its own versions of what its tests fetch from PyPI."""
+    subprocess.run(["make", "--no-print-directory", "deps-readers"], cwd=tree, check=True,
+                   env=os.environ | RELEASE_TOOLS | {"MAKEFLAGS": ""})
 
 
 def set_present_format(tree: pathlib.Path) -> None:
@@ -79,11 +84,12 @@ def main() -> int:
             print(*select(tree, options.paths), sep="\n")
             return 0
         set_present_format(tree)
+        fetch_readers(tree)
         jobs = ["--jobs", options.jobs] if options.jobs else []
         return subprocess.call(
-            [sys.executable, "tests/run.py", *jobs, *select(tree, options.paths),
+            [RELEASE_PYTHON, "tests/run.py", *jobs, *select(tree, options.paths),
              "--", "-p", "may_fail", *words[end + 1:]],
-            cwd=tree, env=dict(os.environ, GODWIT=os.path.abspath(GODWIT), PYTHONPATH=str(HERE)))
+            cwd=tree, env=dict(os.environ | RELEASE_TOOLS, GODWIT=os.path.abspath(GODWIT), PYTHONPATH=str(HERE)))
 
 
 if __name__ == "__main__":

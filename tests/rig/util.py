@@ -1,6 +1,7 @@
 """Small helpers of the tests."""
 import base64
 import contextlib
+import ctypes
 import hashlib
 import os
 import random
@@ -137,6 +138,14 @@ def run(*command, timeout=120, env=None, check=True, **more):
             f"{' '.join(map(str, command))}: status {result.returncode}\n"
             f"{result.stdout[-3000:]}")
     return result
+
+
+def pidfd_open(pid):
+    """A descriptor that becomes readable when @pid ends. Portable builds of Python lack os.pidfd_open."""
+    descriptor = ctypes.CDLL(None, use_errno=True).pidfd_open(pid, 0)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return descriptor
 
 
 def children(pid):

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares a server's access decisions with the model (tests/rig/access/access_world.py).
 
 Each seed makes a store and a world in it. GODWIT names the program."""

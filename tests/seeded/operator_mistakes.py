@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs many sequences of an operator's mistakes (tests/rig/storage/mistaken_operator.py).
 
 usage: operator_mistakes.py [--losses] [--first SEED] [--sequences N] [--jobs N]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares exports with acknowledged readings, for many seeds (tests/rig/edge/reading_world.py).
 
 usage: reading_worlds.py [--first SEED] [--seeds N] [--rounds N]

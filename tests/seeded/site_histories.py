@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Sites end equal whatever happens to them (tests/rig/remotes/site_history.py).
 
     tests/seeded/site_histories.py [--seed N] [--rounds 3] [--steps 150] [--kind group|pair]

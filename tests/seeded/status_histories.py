@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`godwit status` is well only if every acknowledged object has all its shards.
 
     tests/seeded/status_histories.py [--seed N] [--histories 10] [--faults 12] [--servers 1 3]

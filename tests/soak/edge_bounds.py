@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The agent's memory and flash, with default options and without a link.
 
 usage: edge_bounds.py x86_64|arm64|armhf; `make edge-bounds` calls it

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Nothing grows by itself: a cluster and its devices under load, with level stored data.
 
     tests/soak/steady.py [--minutes 30] [--seed N] [--rate 20] [--erase-every 15] [--kill-every 60]

@@ -18,7 +18,12 @@ WEB = "sts:AssumeRoleWithWebIdentity"
 # (action, key): why a policy cannot see the key. The first row that fits counts.
 ABSENT = {
     ("iam:*", "iam:PermissionsBoundary"): "calls with a permissions boundary are refused",
+    ("iam:*", "iam:RequestSigninSessionDuration"): "there are no sessions of AWS Sign-In",
     ("iam:*", "iam:RoleTemplateARN"): "there are no templates of roles",
+    ("iam:*", "iam:*IdentityCenter*"): "there is no IAM Identity Center",
+    ("iam:*", "iam:EnableIdentityPropagation"): "there are no context providers",
+    ("iam:*", "iam:*IdentityProviderIssuers"): "only the provider's ARN names its issuer",
+    ("sts:*", "sts:RequestContext*"): "there are no context providers",
     ("sts:*", "sts:SourceIdentity"): "sessions have no source identity",
     ("sts:*", "sts:TransitiveTagKeys"): "a session cannot assume a role",
     ("sts:*", "saml:*"): "there is no sign-in by SAML",

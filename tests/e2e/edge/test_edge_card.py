@@ -145,7 +145,7 @@ def test_a_folder_that_has_worked_is_only_down_without_inotify(device, tmp_path)
 
 def test_a_device_without_a_clock_believes_only_the_time_that_it_has_counted(device):
     def serve(days_from_now):
-        start = datetime.datetime.utcnow() + datetime.timedelta(days_from_now - 10)
+        start = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days_from_now - 10)
         gateway.context.load_cert_chain(gateway.ca.server(start=start, days=10))
         device.restart()
         device.put("inbox/a", b"a")

@@ -95,7 +95,7 @@ def test_a_clock_that_is_behind_is_no_reason_to_refuse(tmp_path):
     """A device without a battery goes on where it stopped, and then meets a
     certificate that was made meanwhile."""
     ca = edge_gateway.Ca(tmp_path)
-    later = datetime.datetime.utcnow() + edge_gateway.DAY * 70
+    later = datetime.datetime.now(datetime.UTC) + edge_gateway.DAY * 70
     g = edge_gateway.Gateway(tmp_path, ca, server_pem=ca.server(start=later))
     out = enroll(tmp_path / "data", g.url, g.code())
     assert out.returncode == 0, out.stderr

@@ -559,7 +559,7 @@ def test_a_flush_outlasts_one_lost_upload(make_device, gateway, losses, succeeds
 
     lost = []
     gateway.fault = lose_uploads
-    hour = datetime.datetime.utcnow().hour
+    hour = datetime.datetime.now(datetime.UTC).hour
     d = make_device("--hours", f"{(hour + 3) % 24}-{(hour + 4) % 24}")  # so that only the flush delivers
     d.put("inbox/large", util.blob(4 * MIB))
     assert (d.command("flush").returncode == 0) == succeeds
@@ -734,11 +734,11 @@ def test_the_clock_is_learnt_from_the_cluster(make_device, gateway):
 
 def test_a_clock_that_is_ahead_stops_nothing(tmp_path):
     """By this machine's clock the gateway's certificate has expired."""
-    then = datetime.datetime(2026, 11, 2)
+    then = datetime.datetime(2026, 11, 2, tzinfo=datetime.UTC)
     ca = edge_gateway.Ca(tmp_path)
     g = edge_gateway.Gateway(tmp_path, ca,
                              server_pem=ca.server(start=then, days=2))
-    g.ahead = (then - datetime.datetime.utcnow()).total_seconds()
+    g.ahead = (then - datetime.datetime.now(datetime.UTC)).total_seconds()
     d = Device(tmp_path, g)
     try:
         sent = fill(d, 2)
@@ -750,7 +750,7 @@ def test_a_clock_that_is_ahead_stops_nothing(tmp_path):
 
 
 def test_out_of_hours_only_what_is_urgent_goes(make_device, gateway):
-    hour = datetime.datetime.utcnow().hour
+    hour = datetime.datetime.now(datetime.UTC).hour
     d = make_device("--hours", f"{(hour + 3) % 24}-{(hour + 4) % 24}")
     sent = fill(d, 5)
     sent["inbox/urgent"] = b"now"

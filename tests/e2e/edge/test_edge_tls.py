@@ -387,7 +387,7 @@ def test_a_resumed_session_is_no_device(server, tmp_path):
 
 
 def forge(issuer_key, issuer_name, key, cluster, number):
-    now = datetime.datetime.utcnow()
+    now = datetime.datetime.now(datetime.UTC)
     return (x509.CertificateBuilder()
             .subject_name(x509.Name([
                 x509.NameAttribute(NameOID.ORGANIZATION_NAME, cluster),
@@ -635,7 +635,7 @@ def test_a_cluster_lets_clients_in_whatever_clock_made_its_ca(
         pair, tmp_path, days):
     """Who trusts ca.crt is let in; devices go on, and others enrol."""
     known = enrolled(pair[0], tmp_path, "known")
-    ca = ca_from(pair[0], datetime.datetime.utcnow() +
+    ca = ca_from(pair[0], datetime.datetime.now(datetime.UTC) +
                  datetime.timedelta(days=days))
     at = pair[1].flags.index("--token")  # it names the CA as it was
     del pair[1].flags[at:at + 2]

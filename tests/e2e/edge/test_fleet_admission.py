@@ -20,7 +20,10 @@ def as_agent(server, device=None):
     """A connection, or None if the server refuses it."""
     context = ssl.create_default_context(cafile=server.tls_ca)
     context.maximum_version = ssl.TLSVersion.TLSv1_2
-    context.set_ciphers(AGENT_SUITES)
+    # An agent's suites end with the one that signals safe renegotiation. A recent OpenSSL
+    # sends that only if it may speak TLS 1.0.
+    context.minimum_version = ssl.TLSVersion.MINIMUM_SUPPORTED
+    context.set_ciphers(AGENT_SUITES + ":@SECLEVEL=0")
     if device:
         context.load_cert_chain(device.path("cert.pem"), device.path("key.pem"))
     try:

@@ -2,6 +2,7 @@
 its level says; nothing of it can be removed or changed unseen, and a crash
 loses no more than docs/operate/AUDIT.md says. Method: boto3 with good and bad keys;
 the chain of an export is computed here from the fields of its lines."""
+import base64
 import concurrent.futures
 import hashlib
 import json
@@ -17,7 +18,7 @@ import pytest
 
 from rig.s3.s3http import S3
 from rig.server import run_godwit
-from rig.util import eventually
+from rig.util import content_md5, eventually
 from rig.wall_clock import WallClock
 
 KINDS = {"decision": 1, "change": 2, "lost": 3, "cut": 4}
@@ -495,6 +496,11 @@ def test_access_logs_have_no_secrets_of_uris(logging_store):
     urls = [s.client(signature=version).generate_presigned_url(
         "get_object", Params={"Bucket": "asked", "Key": "k", **more})
         for version, more in (("s3v4", {}), ("s3", customer))]
+    if "customer-key" not in urls[1]:  # Only older releases of botocore put the key there.
+        urls[1] += "&" + urllib.parse.urlencode({
+            "x-amz-server-side-encryption-customer-algorithm": "AES256",
+            "x-amz-server-side-encryption-customer-key": base64.b64encode(b"A" * 32),
+            "x-amz-server-side-encryption-customer-key-md5": content_md5(b"A" * 32)})
     raw = s.raw()
     for url in urls:
         path = url.removeprefix(s.endpoint)

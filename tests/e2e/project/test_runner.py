@@ -16,6 +16,7 @@ import pytest
 
 from rig import ROOT
 from rig.server import Server
+from rig.util import pidfd_open
 
 RUN = os.path.join(ROOT, "tests/run.py")
 
@@ -64,11 +65,12 @@ def test_a_server_ends_with_a_test_that_is_killed(tmp_path):
     code = "from rig.server import Server; print(Server().process.pid, flush=True); input()"
     with subprocess.Popen([sys.executable, "-B", "-c", code], cwd=ROOT / "tests", stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, env={**os.environ, "TMPDIR": str(tmp_path)}) as test:
-        server = os.pidfd_open(int(test.stdout.readline()))
+        pid = int(test.stdout.readline())
+        server = pidfd_open(pid)
         test.kill()
     ended = select.select([server], [], [], 30)[0]
     if not ended:
-        signal.pidfd_send_signal(server, signal.SIGKILL)
+        os.kill(pid, signal.SIGKILL)
     os.close(server)
     assert ended
 

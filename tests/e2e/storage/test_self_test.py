@@ -4,17 +4,20 @@ has written anything. The message names the library and its version.
 Method: rig/storage/wrong_library.c is preloaded, and spoils one function at a time."""
 import ctypes
 import re
+import subprocess
 
 import pytest
 
 from rig import ROOT
 from rig.ports import free_port
-from rig.server import run_godwit
+from rig.server import GODWIT, run_godwit
 from rig.util import blob, preload, run
 
 
 def version_by(library, function, *arguments):
-    call = getattr(ctypes.CDLL(library), function)
+    """Asks the @library that the server loads. Python may bring another one of that name."""
+    path = re.search(rf"{re.escape(library)} => (\S+)", subprocess.check_output(["ldd", GODWIT], text=True))[1]
+    call = getattr(ctypes.CDLL(path), function)
     call.restype = ctypes.c_char_p
     return re.escape(call(*arguments).decode())
 

@@ -12,6 +12,7 @@ import secrets
 import socket
 import ssl
 import struct
+import subprocess
 import threading
 import time
 import urllib.parse
@@ -38,6 +39,15 @@ def key_pem(key):
                              serialization.NoEncryption())
 
 
+def requested_key(request):
+    """The public key of a signed request. OpenSSL reads it, as in the real gateway: cryptography
+    refuses the NULL parameter that mbedtls 2 gives the algorithm of the signature."""
+    done = subprocess.run(["openssl", "req", "-verify", "-noout", "-pubkey"], input=request.encode(),
+                          capture_output=True, check=True)
+    assert b"verify OK" in done.stdout + done.stderr  # OpenSSL 3.0 exits with 0 anyway.
+    return serialization.load_pem_public_key(done.stdout)
+
+
 class Ca:
     """A cluster's CA and what it issues."""
 
@@ -54,7 +64,7 @@ class Ca:
               start=None):
         subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
         issuer = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "CA")])
-        start = start or datetime.datetime.utcnow() - DAY
+        start = start or datetime.datetime.now(datetime.UTC) - DAY
         b = (x509.CertificateBuilder().subject_name(subject)
              .issuer_name(issuer).public_key(public)
              .serial_number(x509.random_serial_number())
@@ -79,9 +89,7 @@ class Ca:
         return path
 
     def device(self, request, number, days=365):
-        csr = x509.load_pem_x509_csr(request.encode())
-        assert csr.is_signature_valid
-        return pem(self.build(f"device-{number}", csr.public_key(), days=days,
+        return pem(self.build(f"device-{number}", requested_key(request), days=days,
                               purpose=ExtendedKeyUsageOID.CLIENT_AUTH))
 
 
@@ -208,8 +216,7 @@ class Gateway:
         return f"gwe1.{url64(self.ca.pin)}.{url64(secret)}"
 
     def enroll(self, handler, ask):
-        csr = x509.load_pem_x509_csr(ask["request"].encode())
-        key = csr.public_key().public_numbers()
+        key = requested_key(ask["request"]).public_numbers()
         used = self.codes.get(ask["code"], False)
         if used not in (None, key):
             handler.answer(403, b'{"error":"the code is unknown or used"}')
