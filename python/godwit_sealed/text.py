@@ -5,6 +5,7 @@ last piece. So whoever learns where a text ends has authenticated its last chunk
 """
 import sys
 from collections.abc import Sequence
+from compression import zstd
 from typing import NamedTuple, Protocol
 
 from . import age, envelope
@@ -12,11 +13,6 @@ from .chunks import CHUNK_BYTES, SEALED_CHUNK_BYTES, Chunks
 from .errors import DamagedError, NotSealedError
 from .identity import Identity
 from .source import Source
-
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
 
 HEAD_BYTES = age.HEAD_BYTES_MAX  # an envelope's header is shorter
 END = sys.maxsize  # a position beyond the end of every text

@@ -1,9 +1,7 @@
 """Goal: the installed package works outside the checkout, as docs/start/PYTHON.md shows.
 Method: the page's commands and programs run as they stand, after the steps of SENSOR.md. The quick
-test installs a wheel beside the pinned packages. The slow ones let pip fetch the newest from PyPI,
-with the oldest and the newest Python from conda-forge."""
+test installs a wheel beside the pinned packages. The slow one lets pip fetch the newest from PyPI."""
 import os
-import pathlib
 import re
 import shutil
 import subprocess
@@ -20,11 +18,9 @@ from rig.ports import free_port
 from rig.server import GODWIT
 
 PROJECT = tomllib.loads((SOURCE / "pyproject.toml").read_text())["project"]
-VERSIONS = [name.split()[-1] for name in PROJECT["classifiers"] if name.startswith("Programming Language")]
 PAGE = (ROOT / "docs/start/PYTHON.md").read_text()
 INSTALL, *SHELL = re.findall(r"^```sh\n(.*?)^```", PAGE, re.M | re.S)
 PLOT, *OTHERS = re.findall(r"^```python\n(.*?)^```", PAGE, re.M | re.S)
-# Newer Pythons decompress with another module.
 CHECK_VECTORS = """
 import hashlib, io, godwit_sealed
 from rig.edge.seal_vectors import IDENTITY, vectors
@@ -69,10 +65,12 @@ def follow_the_page(folder, path, **variables):
     assert sum(path.read_text().count("celsius") for path in (folder / "plain").rglob("*.jsonl")) == 40
 
 
-def test_the_package_has_the_version_of_the_programs_and_the_page_names_its_pythons():
+def test_the_package_has_the_version_of_the_programs_and_the_page_names_its_python():
     assert f"\nVERSION := {PROJECT['version']}\n" in (ROOT / "Makefile").read_text()
-    assert PROJECT["requires-python"] == f">={VERSIONS[0]}"
-    assert f"Python {VERSIONS[0]} and {VERSIONS[-1]}" in PAGE
+    python = (ROOT / ".python-version").read_text().strip()
+    assert PROJECT["requires-python"] == f">={python}"
+    assert f"Programming Language :: Python :: {python}" in PROJECT["classifiers"]
+    assert f"Python {python} or later" in PAGE
 
 
 def test_the_page_works_with_the_wheel(wheel, tmp_path):
@@ -81,22 +79,10 @@ def test_the_page_works_with_the_wheel(wheel, tmp_path):
     follow_the_page(tmp_path, f"{site}/bin:{os.path.dirname(sys.executable)}", PYTHONPATH=str(site))
 
 
-@pytest.fixture(scope="module", params=[VERSIONS[0], VERSIONS[-1]])
-def python(request, user_environment):
-    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
-    prefix = cache / "godwit" / f"cpython-{request.param}"
-    if not (prefix / "bin/python").exists():
-        installer = next(filter(shutil.which, ["micromamba", "mamba", "conda"]), None)
-        assert installer, f"Python {request.param} comes from conda-forge: install micromamba, mamba or conda"
-        call(installer, "create", "--quiet", "--yes", "--prefix", prefix, "--override-channels",
-             "--channel", "conda-forge", f"python={request.param}", env=user_environment)
-    return prefix / "bin/python"
-
-
 @pytest.mark.slow
-def test_the_folder_the_wheel_and_a_git_url_install(python, wheel, tmp_path, user_environment):
+def test_the_folder_the_wheel_and_a_git_url_install(wheel, tmp_path, user_environment):
     """Each replaces the one before. The git URL has the last commit."""
-    call(python, "-m", "venv", tmp_path / "venv")
+    call(sys.executable, "-m", "venv", tmp_path / "venv")
     programs = tmp_path / "venv/bin"
     env = user_environment | {"PATH": f"{programs}:{os.environ['PATH']}", "PIP_QUIET": "1", "PIP_COMPILE": "0"}
     shutil.copytree(SOURCE, tmp_path / "python")
