@@ -274,6 +274,50 @@ static void a_late_reserve_waits_for_deliveries(void **state)
     world_free(w);
 }
 
+/* Puts a clip of class 9, which is too large to move. */
+static void put_clip(struct world *w)
+{
+    struct spool_object o = {
+        .kind = SPOOL_OBJECT, .class_id = 9, .key = "b/k", .key_len = 3};
+    struct spool_upload u = {0};
+    uint64_t id;
+    uint8_t *p;
+
+    assert_int_equal(spool_reserve(w->spool, &u, 10 * LARGE, 9, NULL), 0);
+    for (int i = 0; i < 10; i++) {
+        assert_int_equal(spool_part_begin(w->spool, &u, LARGE, 9, &p, NULL), 0);
+        memset(p, 9, LARGE);
+        spool_part_end(w->spool, &u);
+    }
+    assert_int_equal(spool_finish(w->spool, &u, &o, &id, NULL), 0);
+    assert_int_equal(spool_commit(w->spool, NULL), 0);
+}
+
+/* Each segment has a clip, so no room comes from dropping only readings. */
+static void a_reserve_keeps_a_lower_class_between_clips(void **state)
+{
+    struct world *w = world_new(1, SPOOL_LOWEST, 10);
+    struct spool_rules rules = {.max_bytes = w->options.max_bytes,
+                                .max_objects = w->options.max_objects,
+                                .when_full = SPOOL_LOWEST,
+                                .priority = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9},
+                                .reserved[1] = 20};
+
+    (void)state;
+    world_open(w);
+    spool_set_rules(w->spool, &rules);
+    for (unsigned n = 0; n < 40; n++) {
+        put_clip(w);
+        for (int i = 0; i < 40; i++) {
+            (void)put_reading(w, 1, 4000, true);
+        }
+        /* By then, the readings have filled their 2 MiB. */
+        assert_true(n < 15 || status_of(w).class_objects[1] >= 500);
+    }
+    assert_true(w->sheds > 0);
+    world_free(w);
+}
+
 static bool has_moved(const struct world *w)
 {
     for (int i = 0; i < FILES - 1; i++) {
@@ -458,6 +502,7 @@ int main(void)
         cmocka_unit_test(an_unprepared_spool_borrows_one_segment),
         cmocka_unit_test(a_spool_that_cannot_borrow_keeps_the_order),
         cmocka_unit_test(a_late_reserve_waits_for_deliveries),
+        cmocka_unit_test(a_reserve_keeps_a_lower_class_between_clips),
         cmocka_unit_test(a_move_survives_cuts_kills_and_failures),
         cmocka_unit_test(a_stream_follows_an_object_that_moves),
         cmocka_unit_test(a_read_only_disk_is_read_and_nothing_is_shed),
