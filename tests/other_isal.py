@@ -21,7 +21,9 @@ import sys
 import tempfile
 from typing import NamedTuple
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+sys.dont_write_bytecode = True
+from rig import ROOT, libraries  # noqa: E402
+
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "godwit/isa-l")
 RELEASES = ("2.30", "2.31", "2.32")
 # The other tests of erasure/ are about the placement of shards, and never reach the library.
@@ -57,13 +59,6 @@ def build_tests() -> list[pathlib.Path]:
     targets = ["build" / path.relative_to(ROOT).with_suffix("") for paths in found for path in paths]
     subprocess.run(["make", "-s", f"-j{os.cpu_count()}", "SAN=", "B=build", *targets], cwd=ROOT, check=True)
     return [ROOT / target for target in targets]
-
-
-def build_packed_tables(folder: pathlib.Path) -> pathlib.Path:
-    library = folder / "packed_tables.so"
-    subprocess.run(["gcc", "-O3", "-shared", "-fPIC", "-o", library, ROOT / "tests/rig/storage/packed_tables.c",
-                    "-lisal"], check=True)
-    return library
 
 
 def exports(library: pathlib.Path) -> set[str]:
@@ -115,7 +110,8 @@ def main() -> int:
     rounds = [Round(f"isa-l {release}", [installed(release)]) for release in RELEASES]
     programs = build_tests()
     with tempfile.TemporaryDirectory() as folder:
-        rounds.append(Round("packed tables", [build_packed_tables(pathlib.Path(folder).resolve()), installed("2.31")]))
+        packed = libraries.build(ROOT / "tests/rig/storage/packed_tables.c", folder, "-O3", "-lisal")
+        rounds.append(Round("packed tables", [pathlib.Path(packed).resolve(), installed("2.31")]))
         results = [result for each in rounds for result in run_round(each, programs)]
     passed, failed = results.count(True), results.count(False)
     if counts := os.environ.get("COUNTS"):

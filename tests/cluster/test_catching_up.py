@@ -7,13 +7,12 @@ the leader want to cut its log.
 import json
 import pathlib
 import re
-import subprocess
 import time
 import urllib.error
 
 import pytest
 
-from rig import ROOT
+from rig import ROOT, libraries
 from rig.cluster.cluster import Cluster, why_not
 from rig.util import eventually, preload
 
@@ -52,10 +51,7 @@ def snapshots_go_on(leader, making):
 
 @pytest.fixture(scope="module")
 def library(tmp_path_factory):
-    path = tmp_path_factory.mktemp("library") / "held_copy.so"
-    subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", path,
-                    ROOT / "tests/rig/cluster/held_copy.c"], check=True)
-    return path
+    return libraries.build(ROOT / "tests/rig/cluster/held_copy.c", tmp_path_factory.mktemp("library"))
 
 
 def test_the_leader_hears_all_servers_while_a_new_voter_catches_up(tmp_path, library):

@@ -16,7 +16,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), ".."))
 from rig.edge import edge_gateway  # noqa: E402
-from rig import util  # noqa: E402
+from rig import libraries  # noqa: E402
 from rig.edge.edge_agent import FakeDevice as Device  # noqa: E402
 from rig.edge.edge_updates import Offering, Owner, compiled, kill, status_of, the_agent, wait  # noqa: E402
 
@@ -113,12 +113,11 @@ def is_rolled_back(status, gateway):
 def test_a_cut_at_each_step(tmp_path, statements, ended):
     owner, program = Owner(tmp_path), compiled(tmp_path / "new", statements)
     (tmp_path / "cutter.c").write_text(CUTTER)
-    util.run("gcc", "-w", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o",
-             str(tmp_path / "cutter.so"), str(tmp_path / "cutter.c"))
+    cutter = libraries.build(tmp_path / "cutter.c", tmp_path, "-w")
     for cut in itertools.count(1):
         folder = tmp_path / str(cut)
         folder.mkdir()
-        env = {**os.environ, "LD_PRELOAD": str(tmp_path / "cutter.so"),
+        env = {**os.environ, "LD_PRELOAD": cutter,
                "STEPS": str(folder / "steps"), "CUT": str(cut)}
         if not update_with_a_cut(folder, owner, program, env, ended):
             break

@@ -9,8 +9,9 @@ tests/run.py uses at_date() to run whole test programs at another date.
 """
 import os
 import struct
-import subprocess
 import time
+
+from rig import libraries
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LIBRARY = "clock_shim.so"
@@ -20,9 +21,7 @@ def library(folder):
     """Builds the library in @folder unless it is there, and returns its path."""
     path = os.path.join(folder, LIBRARY)
     if not os.path.exists(path):
-        subprocess.run(
-            ["gcc", "-std=c2x", "-D_GNU_SOURCE", "-O2", "-shared", "-fPIC",
-             "-o", path, os.path.join(HERE, "clock_shim.c")], check=True)
+        libraries.build(os.path.join(HERE, "clock_shim.c"), folder, "-O2")
     return path
 
 

@@ -11,11 +11,12 @@ import os
 import boto3
 import pytest
 
+from rig import libraries
 from rig.access.access_keys import Key
 from rig.access.minio_admin import Admin
 from rig.access.users import code
 from rig.server import Server, free_port
-from rig.util import preload, run
+from rig.util import preload
 
 EMPTY = hashlib.sha256().hexdigest()
 READ = {"Version": "2012-10-17", "Statement": [
@@ -286,9 +287,7 @@ def test_a_narrowed_key_of_root_changes_no_rights(store, root):
 
 
 def test_no_key_is_made_if_the_reply_cannot_be_encrypted(make_server, tmp_path):
-    library = str(tmp_path / "failing_argon2.so")
-    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
-        os.path.join(os.path.dirname(__file__), "failing_argon2.c"))
+    library = libraries.build(os.path.join(os.path.dirname(__file__), "failing_argon2.c"), tmp_path)
     store = make_server("--minio-admin", env={"LD_PRELOAD": preload(library)})
     assert Admin(store, *store.credentials).send("PUT", "add-service-account", {}).status >= 500
     assert json.loads(store.cli("key", "ls", "--json").stdout) == {"keys": []}

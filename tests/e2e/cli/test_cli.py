@@ -9,8 +9,9 @@ import time
 
 import pytest
 
+from rig import libraries
 from rig.server import GODWIT, environment, run_godwit
-from rig.util import MIB, blob, eventually, preload, run
+from rig.util import MIB, blob, eventually, preload
 
 
 def test_mb_ls_cp_cat_stat_rm(server, raw, tmp):
@@ -384,9 +385,7 @@ def test_output_that_does_not_arrive(server):
 
 
 def test_output_that_is_refused_only_at_its_close(server, tmp):
-    library = os.path.join(tmp, "failing_close.so")
-    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
-        os.path.join(os.path.dirname(__file__), "failing_close.c"))
+    library = libraries.build(os.path.join(os.path.dirname(__file__), "failing_close.c"), tmp)
     server.cli("mb", "s3://cli-close")
     server.client().put_object(Bucket="cli-close", Key="a", Body=b"only copy")
     for command, reason in ((["cat", "s3://cli-close/a"], b"standard output: write failed"),

@@ -7,8 +7,9 @@ import os
 
 import pytest
 
+from rig import libraries
 from rig.s3.scripted_store import Handler, ScriptedStore
-from rig.util import preload, run
+from rig.util import preload
 
 
 class Reader(Handler):
@@ -60,9 +61,7 @@ def test_rebalance_waits_for_a_server_that_is_joining(server):
     ({"state": "stale"}, b"sends no health report"),
     ({"state": "fresh", "starting": True}, b"has not finished its start")])
 def test_rebalance_ends_and_names_a_server_that_never_starts(server, tmp_path, record, said):
-    library = str(tmp_path / "instant_sleep.so")
-    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
-        os.path.join(os.path.dirname(__file__), "instant_sleep.c"))
+    library = libraries.build(os.path.join(os.path.dirname(__file__), "instant_sleep.c"), tmp_path)
     status = json.dumps({"records": [{"server": 4, **record}, {"server": 5, **record}],
                          "cluster": {"servers": [{"id": 4, "name": "dora"}, {"id": 5, "name": "emil"}]}})
     done = ask(server, status.encode, "cluster", "rebalance", "--json", LD_PRELOAD=preload(library))

@@ -9,9 +9,9 @@ import json
 
 import pytest
 
-from rig import ROOT
+from rig import ROOT, libraries
 from rig.s3.s3http import S3
-from rig.util import eventually, preload, run
+from rig.util import eventually, preload
 
 AUDITOR = "auditors-key", "auditors-secret"
 
@@ -121,8 +121,7 @@ def test_a_burst_loses_no_audit_entry(make_server):
 
 def test_hundreds_of_buckets_keep_their_access_logs(make_server, tmp_path):
     """With a rotating disk's flushes, writing them takes longer than a stop waits for anything else."""
-    library = str(tmp_path / "slow_flush.so")
-    run("gcc", "-D_GNU_SOURCE", "-DFLUSH_MS=10", "-shared", "-fPIC", "-o", library, str(ROOT / "bench/edge/slow_flush.c"))
+    library = libraries.build(ROOT / "bench/edge/slow_flush.c", tmp_path, "-DFLUSH_MS=10")
     s = make_server(env={"LD_PRELOAD": preload(library)})
     raw, buckets = s.raw(), {f"shop-{n}" for n in range(270)}
     raw.request("PUT", "logs")

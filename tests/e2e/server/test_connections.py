@@ -13,11 +13,12 @@ import time
 
 import pytest
 
+from rig import libraries
 from rig.nginx import nginx
 from rig.s3.s3http import head_bytes
 from rig.server import Server
 from rig.s3.sigv4 import UNSIGNED
-from rig.util import MIB, blob, eventually, need, preload, run
+from rig.util import MIB, blob, eventually, need, preload
 
 READY = b"GET /-/ready HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
 
@@ -309,9 +310,8 @@ def test_who_connects_while_it_stops_does_not_wait(make_server):
 
 def test_a_request_that_comes_as_it_stops_ends_nothing(tmp_path, make_server):
     """One that a worker would have, on a connection that was idle."""
-    library, slow = str(tmp_path / "slow_loop.so"), tmp_path / "slow"
-    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
-        os.path.join(os.path.dirname(__file__), "slow_loop.c"))
+    library = libraries.build(os.path.join(os.path.dirname(__file__), "slow_loop.c"), tmp_path)
+    slow = tmp_path / "slow"
     s = make_server("--io-threads", "1",
                     env={"LD_PRELOAD": preload(library), "GODWIT_TEST_SLOW": str(slow)})
     raw = s.raw()

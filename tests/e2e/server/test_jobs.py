@@ -8,10 +8,11 @@ import time
 
 import pytest
 
+from rig import libraries
 from rig.events.receiver import Receiver
 from rig.remotes.moving import Move
 from rig.server import Server
-from rig.util import blob, eventually, preload, run
+from rig.util import blob, eventually, preload
 
 
 @pytest.fixture(scope="module")
@@ -100,9 +101,7 @@ def test_paused_events_wait_though_their_target_has_time(store):
 
 
 def test_a_job_may_wake_one_whose_thread_has_not_started(store, make_server, tmp_path):
-    library = str(tmp_path / "slow_start.so")
-    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
-        os.path.join(os.path.dirname(__file__), "slow_start.c"))
+    library = libraries.build(os.path.join(os.path.dirname(__file__), "slow_start.c"), tmp_path)
     body = blob(100000)
     assert store.raw().request("PUT", "photos").status == store.raw().put("photos", "a", body).status == 200
     new = make_server()

@@ -8,10 +8,10 @@ import subprocess
 
 import pytest
 
-from rig import ROOT
+from rig import ROOT, libraries
 from rig.ports import free_port
 from rig.server import GODWIT, run_godwit
-from rig.util import blob, preload, run
+from rig.util import blob, preload
 
 
 def version_by(library, function, *arguments):
@@ -47,9 +47,7 @@ FAULTS = {
 @pytest.fixture(scope="module")
 def with_wrong(tmp_path_factory):
     """Returns the environment in which a function is wrong."""
-    library = tmp_path_factory.mktemp("library") / "wrong.so"
-    run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", str(library),
-        str(ROOT / "tests/rig/storage/wrong_library.c"))
+    library = libraries.build(ROOT / "tests/rig/storage/wrong_library.c", tmp_path_factory.mktemp("library"))
     return lambda function: {"LD_PRELOAD": preload(library), "WRONG": function}
 
 

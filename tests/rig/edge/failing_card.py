@@ -1,8 +1,7 @@
 """Faults of a device's card, for an agent that starts with env() (failing_card.c)."""
-import os
 import pathlib
-import subprocess
 
+from rig import libraries
 from rig.util import preload
 
 BLOCK = 4096
@@ -10,9 +9,8 @@ BLOCK = 4096
 
 class FailingCard:
     def __init__(self, folder):
-        self.library, self.path = os.path.join(folder, "failing_card.so"), pathlib.Path(folder, "card-fault")
-        subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", self.library,
-                        pathlib.Path(__file__).with_suffix(".c")], check=True)
+        self.library = libraries.build(pathlib.Path(__file__).with_suffix(".c"), folder)
+        self.path = pathlib.Path(folder, "card-fault")
 
     def env(self):
         return {"LD_PRELOAD": preload(self.library), "FAILING_CARD": str(self.path)}

@@ -1,18 +1,17 @@
 """Clocks on which minutes pass at once, for programs that start with env() (skip_clock.c)."""
 import os
 import struct
-import subprocess
+
+from rig import libraries
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "skip_clock.c")
 
 
 class SkipClock:
     def __init__(self, folder):
-        self.library = os.path.join(folder, "skip_clock.so")
+        self.library = libraries.build(SOURCE, folder)
         self.path = os.path.join(folder, "skipped")
         self.passed = self.suspended = 0
-        subprocess.run(["gcc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", self.library, SOURCE],
-                       check=True)
         self.skip(0)
 
     def skip(self, seconds, suspended=0):

@@ -10,9 +10,9 @@ import os
 import re
 import sqlite3
 import struct
-import subprocess
 from typing import Any, NamedTuple
 
+from rig import libraries
 from rig.soak.growth import Reading
 from rig.util import MIB, preload
 
@@ -109,8 +109,7 @@ class Process:
     def __init__(self, folder: str, name: str) -> None:
         library = os.path.join(folder, "heap_gauge.so")
         if not os.path.exists(library):
-            subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
-                            os.path.join(os.path.dirname(__file__), "heap_gauge.c")], check=True)
+            libraries.build(os.path.join(os.path.dirname(__file__), "heap_gauge.c"), folder)
         self.heap_path = os.path.join(folder, f"{name}.heap")
         # What malloc keeps in each thread's cache would count as allocated.
         self.env = {"LD_PRELOAD": preload(library), "GODWIT_TEST_HEAP": self.heap_path,

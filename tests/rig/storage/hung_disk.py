@@ -1,8 +1,8 @@
 """Makes one disk of a server hang. hung_disk.c says how."""
 import fcntl
 import pathlib
-import subprocess
 
+from rig import libraries
 from rig.util import preload
 
 ALL_CALLS = "look read write"
@@ -10,10 +10,7 @@ ALL_CALLS = "look read write"
 
 def build_library(folder, name="hung_disk"):
     """Builds the library @name from its source beside this file."""
-    library = f"{folder}/{name}.so"
-    subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
-                    pathlib.Path(__file__).with_name(f"{name}.c")], check=True)
-    return library
+    return libraries.build(pathlib.Path(__file__).with_name(f"{name}.c"), folder)
 
 
 class HungDisk:

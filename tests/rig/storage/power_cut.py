@@ -3,18 +3,15 @@ import os
 import pathlib
 import shutil
 import struct
-import subprocess
 
+from rig import libraries
 from rig.util import preload
 
 RECORD = struct.Struct("=QQQ")
 
 
 def build_library(folder):
-    library = f"{folder}/power_cut.so"
-    subprocess.run(["gcc", "-std=c2x", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
-                    pathlib.Path(__file__).with_suffix(".c")], check=True)
-    return library
+    return libraries.build(pathlib.Path(__file__).with_suffix(".c"), folder)
 
 
 class PowerCut:

@@ -1,8 +1,7 @@
 """What the tests of the job prover share."""
 import json
-import subprocess
 
-from rig import ROOT
+from rig import ROOT, libraries
 from rig.storage.records import records
 from rig.util import blob, preload
 
@@ -45,6 +44,5 @@ def zeroed_shards(drives):
 
 def with_packed_tables(folder):
     """The variables with which release 0.7.0 writes global parity of zeros, as it does with isa-l 2.31 and GFNI."""
-    library = folder / "packed_tables.so"
-    subprocess.run(["gcc", "-O2", "-shared", "-fPIC", "-o", library, ROOT / "tests/rig/storage/packed_tables.c"], check=True)
+    library = libraries.build(ROOT / "tests/rig/storage/packed_tables.c", folder, "-O2")
     return {"LD_PRELOAD": preload(library)}
