@@ -142,6 +142,24 @@ static int zero_range(struct ring *r, int file, uint8_t *index, size_t from,
     return ring_file_write(r, file, from, index + from, to - from, err);
 }
 
+/* Moves *@at and *@len to the first held record from @from up to *@at, if there
+ * is one. The table knows its place, even if this reading has garbled it. */
+static bool find_held(const struct ring_table *t, size_t from, size_t *at,
+                      size_t *len)
+{
+    bool found = false;
+
+    for (unsigned i = 0; i < RING_SLOTS; i++) {
+        const struct ring_slot *s = &t->slots[i];
+        if (state_is_held(slot_state(t, i)) && s->at >= from && s->at <= *at) {
+            *at = s->at;
+            *len = s->len;
+            found = true;
+        }
+    }
+    return found;
+}
+
 /* Leaves only the records of held objects in the index, and those of large
  * objects, which name nothing. */
 static int scrub_index(struct ring *r, const struct ring_chunk *c, int file,
@@ -155,9 +173,8 @@ static int scrub_index(struct ring *r, const struct ring_chunk *c, int file,
     for (size_t at = from; code == 0 && from < index.len;) {
         struct ring_record record = {0};
         size_t len = ring_record_at(&index, &at, c->head.number, &record);
-        unsigned slot = (unsigned)(record.object.entry.id % RING_SLOTS);
-        if (len == 0 || (record.flags & RING_FLAG_FILE) != 0 ||
-            state_is_held(slot_state(c->table, slot))) {
+        if (find_held(c->table, from, &at, &len) || len == 0 ||
+            (record.flags & RING_FLAG_FILE) != 0) {
             code = zero_range(r, file, index.data, from, at, err);
             from = at + len;
         }

@@ -90,6 +90,7 @@ static struct ring_chunk *oldest_chunk(const struct ring *r, unsigned rule)
         const struct ring_head *h = &r->chunks[i]->head;
         if (h->rule == rule && h->summary.objects > h->summary.asked &&
             h->summary.bytes > h->summary.asked_bytes &&
+            (h->summary.asked == 0 || !ring_is_set_aside(r->chunks[i])) &&
             !ring_init_is_needed(r, r->chunks[i])) {
             return r->chunks[i];
         }
@@ -137,8 +138,8 @@ static int evict_from(struct ring *r, struct ring_chunk *c, uint64_t bytes,
         r->counters.evicted_objects += c->head.summary.objects;
         return ring_chunk_destroy(r, c, err);
     }
-    if (code != 0) {
-        return code;
+    if (code != 0) { /* The next step passes over a chunk that is set aside. */
+        return ring_is_set_aside(c) ? 0 : code;
     }
     r->counters.evicted_objects +=
         mark_oldest(c, larger_u64(bytes, smaller_u64(ahead, AHEAD_MAX)));

@@ -12,6 +12,8 @@
  *                  CRC32C that is begun with the run's number; its record; 4
  *                  bytes of that record. Its record in the index lacks key
  *                  and metadata, and only saves opening this file.
+ *     CHUNK/1024   while the index is set aside: a byte for each run of the
+ *                  agent that has failed to read it. Older agents pass over it.
  *     incoming/N   the runs of an upload
  *     state        two copies of the manifest, each padded to whole blocks
  *

@@ -1,4 +1,5 @@
 /* ring_load.c: reads a chunk, whatever a power cut or damage has left of it. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,12 +11,13 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/wire.h"
+#include "edge-agent/link/state_file.h"
 #include "edge-agent/ring/ring_state.h"
 
 #define IDLE_TABLES_MAX 6 /* of 57 KiB each; a few walks go on at a time */
 
-#define READINGS \
-    3 /* of an index that lacks records, one right after the other */
+/* Its size is the number of runs of the agent that have set the index aside. */
+#define FAILURES_FILE RING_SLOTS
 
 /* What the files of a chunk have shown. */
 struct scan {
@@ -24,6 +26,10 @@ struct scan {
     unsigned count;   /* one more than the highest slot with a record */
     unsigned durable; /* the slots below this were acknowledged */
     unsigned unread;  /* blocks and files that could not be read */
+    bool has_index;   /* that file is there, and is long enough for its heads */
+    bool gone[RING_SLOTS]; /* the object's own file is not there */
+    uint64_t lost;         /* objects without a record */
+    bool doubtful;         /* another reading may find more */
 };
 
 void ring_count_damage(struct ring *r, uint64_t chunk, uint64_t objects)
@@ -190,6 +196,7 @@ static int scan_index(struct ring *r, struct ring_table *t, struct scan *scan,
         }
         at += len;
     }
+    scan->has_index = index.len >= RING_HEADS_BYTES;
     if (index.len > t->index_bytes) {
         t->index_bytes = (uint32_t)index.len;
     }
@@ -235,6 +242,7 @@ static int scan_files(struct ring *r, struct ring_table *t, struct scan *scan,
     for (unsigned i = 0; i < RING_SLOTS; i++) {
         if ((t->slots[i].flags & RING_FLAG_FILE) != 0 && !has_file[i]) {
             t->slots[i] = (struct ring_slot){0};
+            scan->gone[i] = true;
         }
     }
     buf_free(&slots);
@@ -269,30 +277,28 @@ static void adopt_slots(struct ring_table *t, struct scan *scan)
     t->dirty = t->torn = true;
 }
 
-/* Returns how many objects are lost. */
-static uint64_t drop_missing(struct ring_table *t, unsigned count)
+/* Erases the objects without a record from @t. A file that is gone is evidence
+ * at once, but a record or a head that is missing may have been misread. */
+static void drop_missing(struct ring_table *t, struct scan *scan)
 {
-    uint64_t missing = 0;
-
-    for (unsigned i = 0; i < count; i++) {
+    for (unsigned i = 0; i < scan->head.count; i++) {
         if (state_is_held(slot_state(t, i)) && !t->slots[i].found) {
             t->states[i] = SLOT_ERASED;
-            missing++;
+            scan->lost++;
+            scan->doubtful |= scan->has_index && !scan->gone[i];
         }
     }
-    return missing;
 }
 
-/* Makes a table for @c, in which *@lost objects are erased. On failure it has
+/* Makes a table for @c, in which the lost objects are erased. On failure it has
  * none. */
 static int read_table(struct ring *r, struct ring_chunk *c, struct scan *scan,
-                      uint64_t *lost, struct err *err)
+                      struct err *err)
 {
     int code;
 
     *scan =
         (struct scan){.head = {.number = c->head.number, .rule = c->head.rule}};
-    ring_table_free(c);
     ring_table_new(r, c);
     code = scan_index(r, c->table, scan, err);
     if (code == 0 &&
@@ -304,24 +310,57 @@ static int read_table(struct ring *r, struct ring_chunk *c, struct scan *scan,
         return code;
     }
     /* A closed head tells what the chunk must have. Otherwise nothing does. */
-    scan->unread *=
-        !scan->head.closed || lacks_records(c->table, scan->head.count);
+    scan->doubtful =
+        scan->unread > 0 &&
+        (!scan->head.closed || lacks_records(c->table, scan->head.count));
     if (!scan->head.closed) {
         adopt_slots(c->table, scan);
     }
-    /* Nothing tells how much went with a head, so that counts as one. */
-    *lost = drop_missing(c->table, scan->head.count) +
-            (!scan->has_head && scan->count + c->head.count > 0);
+    drop_missing(c->table, scan);
+    if (!scan->has_head && scan->count + c->head.count > 0) {
+        scan->lost++; /* Nothing tells how much went with a head. */
+        scan->doubtful |= scan->has_index;
+    }
     return 0;
+}
+
+/* ---- setting aside ---- */
+
+static struct ring_name failures_name(const struct ring_chunk *c)
+{
+    struct ring_name name;
+
+    snprintf(name.text, sizeof name.text, "%llu/%u",
+             (unsigned long long)c->head.number, FAILURES_FILE);
+    return name;
+}
+
+/* Counts this run among those that have failed. Returns false if they are
+ * enough. So the patience also ends on a device that never runs for long. */
+static bool count_failed_run(struct ring *r, const struct ring_chunk *c)
+{
+    const struct ring_name name = failures_name(c);
+    struct buf runs = {0};
+    bool few;
+
+    (void)ring_file_read(r, name.text, 0, STATE_READINGS, &runs, NULL);
+    buf_char(&runs, 'x');
+    few = runs.len < STATE_READINGS;
+    (void)ring_file_store(r, name.text, 0, &runs, NULL);
+    buf_free(&runs);
+    return few;
+}
+
+bool ring_is_set_aside(const struct ring_chunk *c)
+{
+    return clock_elapsed_ms() < c->aside_until_ms;
 }
 
 int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
 {
     const struct ring_name name = ring_index_name(c->head.number);
-    /* The last slot stays empty, so its id can stand for the index. */
-    uint64_t index_id = c->head.number * RING_SLOTS + RING_OBJECTS_MAX;
+    bool is_patient = r->options.patience_ms > 0 && !r->options.look_only;
     struct scan scan;
-    uint64_t lost = 0;
     int code;
 
     if (c->table != NULL) {
@@ -329,24 +368,27 @@ int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
         list_push(&r->tables, &c->table->node);
         return 0;
     }
-    code = read_table(r, c, &scan, &lost, err);
-    for (int i = 1; i < READINGS && code == 0 && lost > 0 && scan.unread == 0;
-         i++) {
-        (void)ring_file_uncache(r, name.text);
-        code = read_table(r, c, &scan, &lost, err);
-    }
+    code = read_table(r, c, &scan, err);
     if (code != 0) {
         return code;
     }
-    if (scan.unread > 0 && !ring_keeps_failing(r, index_id)) {
+    if (scan.doubtful && is_patient && c->aside_until_ms == 0 &&
+        count_failed_run(r, c)) {
+        c->aside_until_ms = clock_elapsed_ms() + r->options.patience_ms;
+    }
+    if (scan.doubtful && ring_is_set_aside(c)) {
         ring_table_free(c);
+        (void)ring_file_uncache(r, name.text);
         return err_set(err, ERR_IO, "a part of ring/%s cannot be read",
                        name.text);
     }
-    ring_forget_failure(r, index_id);
+    if (is_patient) {
+        (void)r->disk.remove(r->data, failures_name(c).text, NULL);
+    }
+    c->aside_until_ms = 0;
     c->unknown = false;
-    if (lost > 0) {
-        ring_count_damage(r, c->head.number, lost);
+    if (scan.lost > 0) {
+        ring_count_damage(r, c->head.number, scan.lost);
     }
     ring_chunk_account(r, c, -1);
     c->head = scan.head;

@@ -48,7 +48,7 @@ struct ring_table {
     struct buf round;   /* records that are not written yet */
 };
 
-/* An object or an index that could not be read, and since when. */
+/* An object that could not be read, and since when. */
 struct ring_failure {
     uint64_t id; /* 0: the place is free */
     uint64_t since_ms;
@@ -59,6 +59,7 @@ struct ring_chunk {
     struct ring_head head;
     struct ring_table *table; /* NULL: it is not loaded */
     bool unknown; /* the start could not read it, so the head tells nothing */
+    uint64_t aside_until_ms; /* see ring_is_set_aside; 0: it has not failed */
 };
 
 struct ring_space {
@@ -162,8 +163,17 @@ int ring_file_clear(struct ring *r, const char *folder, struct err *err);
 /* ring_load.c */
 /* Adds a chunk that the start has found, and loads it if it needs repair. */
 int ring_load_head(struct ring *r, uint64_t number, struct err *err);
-/* Gives the chunk its table. Idle tables of other chunks may be freed. */
+/* Gives the chunk its table. Idle tables of other chunks may be freed.
+ *
+ *     the reading finds                       the objects without a record
+ *     all that the head tells of              do not exist
+ *     that the index or their files are gone  are given up at once
+ *     a read error, or a wrong checksum       are given up after the patience,
+ *                                             or in the sixth run that fails
+ *
+ * Until then the chunk is set aside, and the result is ERR_IO. */
 int ring_load(struct ring *r, struct ring_chunk *c, struct err *err);
+bool ring_is_set_aside(const struct ring_chunk *c);
 void ring_table_new(struct ring *r, struct ring_chunk *c);
 void ring_table_free(struct ring_chunk *c);
 void ring_table_note(struct ring_table *t, const struct ring_record *record,

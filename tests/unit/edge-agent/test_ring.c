@@ -626,25 +626,30 @@ static void a_flipped_bit_costs_at_most_one_object_which_is_counted(
 
 /* The block of the index that holds the first record. */
 static bool block_is_bad;
+static bool bit_is_wrong;  /* one of that record, but only as it is read */
 static bool files_are_bad; /* those of large objects */
 
 static int failing_read(void *data, int file, uint64_t at, void *p, size_t len,
                         struct err *err)
 {
-    if (files_are_bad && file != memory_name(&disk, index_name().text)->now) {
-        return err_set(err, ERR_IO, "bad block");
+    bool is_index = file == memory_name(&disk, index_name().text)->now;
+    bool hits =
+        is_index && at <= RING_HEADS_BYTES && at + len > RING_HEADS_BYTES;
+    int code = memory_read(data, file, at, p, len, err);
+
+    if (hits && bit_is_wrong) {
+        ((uint8_t *)p)[RING_HEADS_BYTES - at + 20] ^= 1;
     }
-    if (block_is_bad && file == memory_name(&disk, index_name().text)->now &&
-        at <= RING_HEADS_BYTES && at + len > RING_HEADS_BYTES) {
-        return err_set(err, ERR_IO, "bad block");
-    }
-    return memory_read(data, file, at, p, len, err);
+    return (files_are_bad && !is_index) || (block_is_bad && hits)
+               ? err_set(err, ERR_IO, "bad block")
+               : code;
 }
 
 static void start_patiently(void)
 {
     struct ring_disk seam = memory_seam(&disk);
-    const struct ring_options options = {.patience_ms = PATIENCE_MS};
+    const struct ring_options options = {.patience_ms = PATIENCE_MS,
+                                         .settled = on_settled};
 
     seam.files.read = failing_read;
     assert_int_equal(ring_open(&seam, &options, &ring, NULL), 0);
@@ -653,25 +658,67 @@ static void start_patiently(void)
 static void an_unreadable_index_is_set_aside_and_read_again(void **state)
 {
     (void)state;
-    for (int passes = 0; passes < 2; passes++) {
+    for (int i = 0; i < 4; i++) {
+        bool passes = i % 2 == 0,
+             *fault = i < 2 ? &block_is_bad : &bit_is_wrong;
         struct ring_walk walk = {0};
         struct ring_entry e = {0};
 
         begin(MIB);
-        store(1, 100);
-        store(1, 100);
+        store(2, 100);
         kill_ring();
-        block_is_bad = true;
+        *fault = true;
         start_patiently();
         walk.after = objects[0].id;
         assert_int_equal(ring_next(ring, &walk, &e), RING_FAILED);
         assert_int_equal(ring_counters(ring).damaged_objects, 0);
-        block_is_bad = !passes;
+        *fault = !passes;
         uptime_ms += PATIENCE_MS;
         assert_int_equal(state_of(1), RING_KEPT);
         assert_int_equal(state_of(0), passes ? RING_KEPT : ABSENT);
         assert_int_equal(ring_counters(ring).damaged_objects, !passes);
+        *fault = false;
     }
+}
+
+static void short_runs_give_a_record_up_at_their_sixth_failure(void **state)
+{
+    (void)state;
+    write_sample();
+    for (int run = 1; run <= 12; run++) {
+        bit_is_wrong = run != 6; /* The count begins anew after that run. */
+        start_patiently();
+        assert_int_equal(state_of(1), run % 6 == 0 ? RING_KEPT : ABSENT);
+        assert_int_equal(ring_counters(ring).damaged_objects, run == 12);
+        kill_ring();
+    }
+    bit_is_wrong = false;
+}
+
+static void recording_goes_on_while_the_oldest_index_is_set_aside(void **state)
+{
+    (void)state;
+    write_sample();
+    start();
+    assert_true(change(0, RING_REQUESTED));
+    ring_close(ring);
+    bit_is_wrong = true;
+    start_patiently();
+    store(20, LARGE);
+    bit_is_wrong = false;
+    assert_int_equal(state_of(0), RING_REQUESTED);
+}
+
+static void a_removal_overwrites_no_neighbour_that_is_misread(void **state)
+{
+    (void)state;
+    write_sample();
+    start_patiently();
+    assert_int_equal(state_of(0), RING_DELIVERED);
+    bit_is_wrong = true;
+    assert_true(change(1, ABSENT));
+    bit_is_wrong = false;
+    assert_true(state_of(0) == RING_DELIVERED && !has_trace(1));
 }
 
 static void a_wrong_checksum_costs_an_object_only_if_it_stays(void **state)
@@ -821,6 +868,9 @@ int main(void)
         cmocka_unit_test(
             a_flipped_bit_costs_at_most_one_object_which_is_counted),
         cmocka_unit_test(an_unreadable_index_is_set_aside_and_read_again),
+        cmocka_unit_test(a_removal_overwrites_no_neighbour_that_is_misread),
+        cmocka_unit_test(short_runs_give_a_record_up_at_their_sixth_failure),
+        cmocka_unit_test(recording_goes_on_while_the_oldest_index_is_set_aside),
         cmocka_unit_test(a_wrong_checksum_costs_an_object_only_if_it_stays),
         cmocka_unit_test(damaged_neighbours_each_have_their_own_patience),
         cmocka_unit_test(an_unreadable_object_goes_only_from_a_disk_that_works),
