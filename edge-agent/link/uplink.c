@@ -52,6 +52,7 @@ struct uplink {
 
     /* The exchange. */
     uplink_done done; /* NULL: none */
+    void (*leaving)(void *arg);
     void *arg;
     struct buf head_out;
     const uint8_t *body_out;
@@ -451,6 +452,9 @@ static void exchange(struct uplink *l)
 
 static void begin_exchange(struct uplink *l)
 {
+    if (l->leaving != NULL) {
+        l->leaving(l->arg);
+    }
     l->phase = EXCHANGE;
     l->begun_ms = clock_elapsed_ms();
     l->out_at = 0;
@@ -757,6 +761,7 @@ void uplink_send(struct uplink *l, const struct uplink_request *r,
     l->hold_ms = r->hold_ms;
     l->begun_ms = 0;
     l->done = done;
+    l->leaving = r->leaving;
     l->arg = arg;
     if (l->phase != READY) {
         drop(l);

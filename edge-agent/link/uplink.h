@@ -76,6 +76,9 @@ struct uplink_request {
     /* The server may hold the request this long before it answers. Such a
      * request is never sent a second time. */
     uint32_t hold_ms;
+    /* Gets the argument of done each time that the request has a connection,
+     * before its first byte leaves. It may not use the link. May be NULL. */
+    void (*leaving)(void *arg);
 };
 struct uplink_answer {
     int status;

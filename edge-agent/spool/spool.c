@@ -54,9 +54,7 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
         spool_refuse(s, id, "the device's disk has failed");
         return;
     }
-    if (fate == SPOOL_DELIVERED) {
-        spool_note_delivery(s, e);
-    }
+    spool_note_leaving(s, e->hash);
     if (fate != SPOOL_REPLACED) { /* the lanes in the cursor tell of those */
         s->newest_left[e->class_id] =
             larger_u64(s->newest_left[e->class_id], id);
@@ -68,7 +66,7 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
         s->cursor.misread_id = s->cursor.misreads = 0;
     }
     spool_lane_count(s, e, -1);
-    s->gave_up = s->gave_up || fate == SPOOL_SHED;
+    s->gave_up |= fate == SPOOL_SHED || fate == SPOOL_DAMAGED;
     spool_index_remove(s->index, id);
     s->hopeless = 0;
     if (had_parts) {
@@ -889,5 +887,6 @@ void spool_close(struct spool *s)
     free(s->pending);
     free(s->slots);
     free(s->doubt.seen);
+    buf_free(&s->notes.tail);
     free(s);
 }

@@ -114,6 +114,8 @@ int spool_save(struct spool *s, struct err *err)
     if (s->options.saving != NULL) {
         s->options.saving(s->options.arg);
     }
+    spool_notes_save(s);
+    memset(s->notes.left, 0, sizeof s->notes.left);
     code = s->cursor_file < 0 ? open_cursor(s, err) : 0;
     c = s->cursor;
     c.generation = next_generation(s);

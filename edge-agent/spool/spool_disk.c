@@ -28,6 +28,8 @@ static const char *name_of(uint32_t number, char name[NAME_SIZE])
 {
     if (number == SPOOL_CURSOR_FILE) {
         snprintf(name, NAME_SIZE, "cursor");
+    } else if (number == SPOOL_NOTES_FILE) {
+        snprintf(name, NAME_SIZE, "notes");
     } else {
         snprintf(name, NAME_SIZE, SEGMENT "%05u", number);
     }

@@ -1,6 +1,6 @@
 /* spool_disk.h: the seam between the spool and the disk.
  *
- * A folder of numbered files: segments from 0, and the cursor. The spool does
+ * A folder of numbered files: segments from 0, cursor and notes. The spool does
  * all its I/O here, so that a test can play every power cut: what write gave is
  * safe only after sync of that file, and a new file's name only after sync_dir.
  *
@@ -20,6 +20,7 @@
 struct err;
 
 #define SPOOL_CURSOR_FILE UINT32_MAX
+#define SPOOL_NOTES_FILE (UINT32_MAX - 1)
 #define SPOOL_SLOTS_MAX 65535 /* a slot's number has 16 bits in the index */
 
 struct spool_disk {
@@ -54,9 +55,8 @@ unsigned spool_disk_salvage(const struct spool_disk *d, int file, uint64_t at,
 /* Has only the functions that take an open file, which need no data. */
 extern const struct spool_disk spool_disk_files;
 
-/* The files of folder @path, made when missing: "segment-00000", "cursor".
- * Gives
- * *@out; spool_disk_close releases it. */
+/* The files of folder @path, made when missing: "segment-00000", "cursor",
+ * "notes". Gives *@out; spool_disk_close releases it. */
 int spool_disk_open(const char *path, struct spool_disk *out, struct err *err);
 void spool_disk_close(struct spool_disk *d);
 /* Makes or removes the fence in the folder @path: a last segment whose version

@@ -93,6 +93,14 @@ static void end_doubt(struct spool *s)
 {
     uint64_t lost = spool_missing_count(s);
 
+    /* The hidden objects leave, whatever their classes. A later start may be
+     * able to read them, so the cursor or its list must tell of that. */
+    if (mark_of_flaws(s) != 0 && spool_hidden_after(s, 0) != UINT64_MAX) {
+        for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
+            s->newest_left[c] = larger_u64(s->newest_left[c], s->doubt.end - 1);
+        }
+        s->gave_up = true;
+    }
     for (uint32_t i = 0; i < s->slot_count; i++) {
         struct spool_slot *slot = &s->slots[i];
 

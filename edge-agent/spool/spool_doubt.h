@@ -19,6 +19,7 @@
 #define GODWIT_EDGE_SPOOL_DOUBT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "edge-agent/link/state_file.h"
@@ -38,6 +39,12 @@ bool spool_read_again(struct spool *s);
  * flawed segments again, and lets the misread objects rest no longer. Returns
  * true if there were any of either. */
 bool spool_doubt_tick(struct spool *s, uint64_t now_ms);
+/* Call this right before the store can receive the objects @ids, so that no
+ * hidden object replaces one of them later. It may drop older objects of their
+ * keys that have come to light since they were chosen. */
+void spool_note_sending(struct spool *s, const uint64_t *ids, size_t count);
+/* Does the same for a file that bypasses the spool. */
+void spool_note_file(struct spool *s, const char *key, size_t len);
 /* Returns how many objects the flawed segments are known to hide, at least. */
 uint64_t spool_missing_count(const struct spool *s);
 /* Returns that number plus the number of misread objects. */

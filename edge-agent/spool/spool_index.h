@@ -43,6 +43,7 @@ struct index_entry {
     /* This store cannot open it, so it rests for good, and nothing waits for it
      * (edge-agent/sync/backlog_keys.h). */
     bool stranded : 1;
+    bool noted : 1; /* by spool_note_sending */
     bool parts : 1;
     bool live : 1; /* the index's */
 };

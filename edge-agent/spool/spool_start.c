@@ -666,6 +666,7 @@ void spool_scan_again(struct spool *s)
     }
     if (scan.disorder) {
         spool_index_sort(s->index, prefer, s);
+        s->notes.some_found = true;
         spool_drop_overtaken(s);
     }
     s->cursor.hides_newest &= scan.headless;

@@ -2,6 +2,7 @@
 #ifndef GODWIT_EDGE_SPOOL_STATE_H
 #define GODWIT_EDGE_SPOOL_STATE_H
 
+#include "base/buf.h"
 #include "edge-agent/spool/spool.h"
 #include "edge-agent/spool/spool_index.h"
 
@@ -75,6 +76,19 @@ struct spool_doubt {
     uint64_t missing; /* objects that are known to be among the others */
 };
 
+#define SPOOL_LEFT_BYTES 512U /* a bit in common only costs an early save */
+
+/* The notes on objects that were sent (spool_overtaken.c). */
+struct spool_notes {
+    struct buf tail; /* those that no full block has yet */
+    size_t saved;    /* bytes of the tail that are durable */
+    uint64_t at;     /* of the block that has them */
+    uint64_t end_id; /* all notes concern lower ids; 0: there are none */
+    bool some_found; /* hidden objects have come to light since the start */
+    /* A bit for each hash that has left since the last spool_save. */
+    uint8_t left[SPOOL_LEFT_BYTES];
+};
+
 struct spool {
     struct spool_disk disk;
     struct spool_options options;
@@ -131,6 +145,7 @@ struct spool {
     char reasons[SPOOL_REASONS][SPOOL_REASON_SIZE];
 
     struct spool_doubt doubt;
+    struct spool_notes notes;
     uint64_t
         again_ms; /* when spool_doubt_tick is due; 0 before its first call */
     size_t misread_count;
@@ -195,7 +210,11 @@ bool spool_is_hidden(const struct spool *s, uint64_t id);
 uint64_t spool_hidden_after(const struct spool *s, uint64_t id);
 
 /* spool_overtaken.c */
-void spool_note_delivery(struct spool *s, const struct index_entry *e);
+/* Call this when an object with the key of @hash leaves. */
+void spool_note_leaving(struct spool *s, uint32_t hash);
+/* Writes the notes that wait, if the disk takes them, or removes them all if
+ * they are of no more use. */
+void spool_notes_save(struct spool *s);
 /* Call this when hidden objects may have come to light. */
 void spool_drop_overtaken(struct spool *s);
 

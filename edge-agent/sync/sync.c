@@ -232,6 +232,7 @@ void sync_send(struct flight *f, enum flight_kind kind,
         sync_s3_sign(f, &signed_one);
     }
     sync_set_trust_time(s);
+    signed_one.leaving = sync_note_sending;
     f->kind = kind;
     f->number = ++s->exchanges;
     f->begun_ms = clock_mono_ms();

@@ -129,6 +129,21 @@ void sync_unreadable(struct sync *s, uint64_t id, const struct err *why)
     sync_wake(s);
 }
 
+void sync_note_sending(void *flight)
+{
+    const struct flight *f = flight;
+    struct spool *spool = f->sync->spool;
+    const struct large *l = f->kind == FLIGHT_LARGE ? f->sync->large : NULL;
+
+    if (f->kind == FLIGHT_BATCH) {
+        spool_note_sending(spool, f->ids, f->count);
+    } else if (l != NULL && l->id == FILE_ID && l->step == CREATE) {
+        spool_note_file(spool, l->file.key, l->file.key_len);
+    } else if (l != NULL && l->step == COMPLETE) {
+        spool_note_sending(spool, &l->id, 1);
+    }
+}
+
 void sync_strand(struct sync *s, const struct config_list *recipients)
 {
     static const char why[] = KEY_ID_MISSING;

@@ -44,7 +44,7 @@ struct sim_file {
 };
 
 struct sim {
-    struct sim_file files[FILES];
+    struct sim_file files[FILES + 1]; /* the notes come last */
     uint64_t random;
     long calls, cut_at, fail_at;
     long footers; /* to be written until the power is cut, unsynced; or -1 */
@@ -71,14 +71,21 @@ static inline int sim_call(struct sim *m, struct err *err)
     return m->calls++ == m->fail_at ? err_set(err, ERR_IO, "once") : 0;
 }
 
+static inline uint32_t sim_place(uint32_t number)
+{
+    assert_true(number < FILES || number >= SPOOL_NOTES_FILE);
+    return number == SPOOL_NOTES_FILE    ? FILES
+           : number == SPOOL_CURSOR_FILE ? FILES - 1
+                                         : number;
+}
+
 static inline int sim_open(void *data, uint32_t number, bool create, int *file,
                            struct err *err)
 {
     struct sim *m = data;
-    uint32_t i = number == SPOOL_CURSOR_FILE ? FILES - 1 : number;
+    uint32_t i = sim_place(number);
     int code = sim_call(m, err);
 
-    assert_true(i < FILES);
     if (code != 0) {
         return code;
     }
@@ -98,7 +105,7 @@ static inline int sim_open(void *data, uint32_t number, bool create, int *file,
 static inline int sim_remove(void *data, uint32_t number, struct err *err)
 {
     struct sim *m = data;
-    struct sim_file *f = &m->files[number];
+    struct sim_file *f = &m->files[sim_place(number)];
     int code = sim_call(m, err);
 
     if (code == 0) {
@@ -152,7 +159,7 @@ static inline int sim_write(void *data, int file, uint64_t at, const void *p,
     if (m->read_only) {
         return err_set(err, ERR_READ_ONLY, "read-only");
     }
-    for (int i = 0; i < FILES; i++) {
+    for (int i = 0; i <= FILES; i++) {
         all += m->files[i].size;
     }
     if (m->size_max > 0 && at + len > f->size && all + len > m->size_max) {
@@ -194,7 +201,7 @@ static inline int sim_sync_dir(void *data, struct err *err)
     struct sim *m = data;
     int code = sim_call(m, err);
 
-    for (int i = 0; code == 0 && i < FILES; i++) {
+    for (int i = 0; code == 0 && i <= FILES; i++) {
         m->files[i].name_safe = m->files[i].exists;
     }
     return code;
@@ -220,7 +227,7 @@ static inline struct sim *sim_new(uint64_t seed)
 
     m->random = seed * 0x9e3779b97f4a7c15ull + 1;
     m->cut_at = m->fail_at = m->footers = -1;
-    for (int i = 0; i < FILES; i++) {
+    for (int i = 0; i <= FILES; i++) {
         m->files[i].now = mem_calloc(1, FILE_SIZE);
         m->files[i].safe = mem_calloc(1, FILE_SIZE);
     }
@@ -229,7 +236,7 @@ static inline struct sim *sim_new(uint64_t seed)
 
 static inline void sim_free(struct sim *m)
 {
-    for (int i = 0; i < FILES; i++) {
+    for (int i = 0; i <= FILES; i++) {
         free(m->files[i].now);
         free(m->files[i].safe);
     }
@@ -239,7 +246,7 @@ static inline void sim_free(struct sim *m)
 /* Each unsynced sector is kept or lost; so are sizes and names. */
 static inline void sim_power_on(struct sim *m)
 {
-    for (int n = 0; n < FILES; n++) {
+    for (int n = 0; n < FILES + m->files[FILES].exists; n++) {
         struct sim_file *f = &m->files[n];
         unsigned mode = draw(m) % 4; /* all lost, all kept, each by chance */
         if (f->exists && !f->name_safe && mode != 1) {

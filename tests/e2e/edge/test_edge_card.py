@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import subprocess
+import threading
 
 import pytest
 
@@ -328,6 +329,45 @@ def test_a_hidden_object_does_not_replace_a_newer_one(device, restarts):
     device.proper(sent)
     device.restart()
     assert device.status()["damaged_objects"] == 1
+
+
+@pytest.mark.parametrize("size", [5, 400 * KIB])
+def test_a_hidden_object_does_not_replace_one_whose_answer_never_came(device, size):
+    def kill_first(number, sequence, floor, key, *rest):
+        stored = store(number, sequence, floor, key, *rest)
+        process.kill()
+        process.wait()
+        return stored
+
+    sent = fill(device, 5, 60 * KIB) | {"inbox/002": util.blob(size)}
+    device.card.fail("unreadable", "segment-00000")
+    device.restart(*NOWHERE)
+    device.put("inbox/002", sent["inbox/002"])
+    device.stop()
+    store, go = device.gateway.store, threading.Event()
+    device.gateway.fault = lambda *_: go.wait(30) and None
+    device.gateway.store = kill_first
+    device.restart()
+    process = device.process
+    go.set()
+    device.wait(lambda: process.returncode is not None)
+    device.gateway.store = store
+    device.card.mend()
+    device.restart()
+    device.flush()
+    device.proper(sent)
+
+
+def test_a_hidden_object_is_not_overtaken_by_one_that_found_no_connection(device):
+    fill(device, 1, KIB)
+    device.card.fail("unreadable", "segment-00000")
+    device.restart(*NOWHERE)
+    device.put("inbox/000", b"newer")
+    assert device.command("flush").returncode != 0
+    device.card.mend()
+    device.restart()
+    device.flush()
+    assert (len(device.gateway.objects["inbox/000"]), device.stored()["inbox/000"]) == (2, b"newer")
 
 
 def test_a_hidden_object_is_not_overtaken_by_another_key_with_its_hash(device):

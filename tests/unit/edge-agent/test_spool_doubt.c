@@ -14,6 +14,7 @@
 
 #include "base/log.h"
 #include "edge-agent/spool/spool_doubt.h"
+#include "edge-agent/spool/spool_reference.h"
 #include "tests/lib/spool_world.h"
 
 #define CURSOR (FILES - 1)
@@ -155,6 +156,188 @@ static void an_error_that_passes_costs_nothing(void **state)
         assert_int_equal(spool_floor(w->spool), spool_coming_id(w->spool));
         end();
     }
+}
+
+static bool holds(uint64_t id)
+{
+    return spool_index_get(spool_held(w->spool), id) != NULL;
+}
+
+/* Stores an empty version of the key "obj/@number", and returns its id. */
+static uint64_t store_version(uint32_t number)
+{
+    char key[32];
+    const struct spool_object o = object_of(number, key);
+    uint64_t id;
+    uint8_t *p;
+
+    assert_int_equal(
+        spool_begin(w->spool, o.key_len, o.meta_len, 0, o.class_id, &p, NULL),
+        0);
+    spool_end(w->spool, &o, &id);
+    assert_int_equal(spool_commit(w->spool, NULL), 0);
+    return id;
+}
+
+static void send_and_confirm(uint64_t id)
+{
+    spool_note_sending(w->spool, &id, 1);
+    spool_drop(w->spool, id, SPOOL_DELIVERED);
+}
+
+/* Hides the objects 1 to 5, and returns a newer version of object 2. */
+static uint64_t begin_with_a_hidden_version(void)
+{
+    begin();
+    fault = (struct fault){UNREADABLE, 0, 0};
+    start();
+    return store_version(2);
+}
+
+static void end_without_that_version(void (*read_again)(void))
+{
+    fault.kind = SOUND;
+    read_again();
+    assert_true(holds(1) && !holds(2) && holds(3));
+    assert_int_equal(status().counters.damaged_objects, 1);
+    end();
+}
+
+static void cut_power(void)
+{
+    w->sim->garbles = true;
+    sim_power_on(w->sim);
+    start();
+}
+
+static void a_version_is_noted_before_its_answer_comes(void **state)
+{
+    void (*const ways[])(void) = {tick, start, cut_power};
+
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        uint64_t id = begin_with_a_hidden_version();
+
+        spool_note_sending(w->spool, &id, 1);
+        end_without_that_version(ways[i]);
+    }
+}
+
+static void a_torn_note_costs_no_earlier_one(void **state)
+{
+    (void)state;
+    for (long i = 0; i < 24; i++) {
+        uint64_t id = begin_with_a_hidden_version(), other = store_version(100);
+
+        spool_note_sending(w->spool, &id, 1);
+        w->sim->random += (uint64_t)i;
+        w->sim->cut_at = w->sim->calls + i % 3;
+        spool_note_sending(w->spool, &other, 1);
+        end_without_that_version(cut_power);
+    }
+}
+
+static void a_note_outlasts_any_number_of_deliveries(void **state)
+{
+    uint64_t id = begin_with_a_hidden_version(), later[600];
+
+    (void)state;
+    send_and_confirm(id);
+    assert_int_equal(spool_take_ids(w->spool, 16000, later, NULL), 0);
+    for (uint32_t i = 0; i < 600; i++) {
+        later[i] = store_version(100 + i);
+    }
+    spool_note_sending(w->spool, later, 600);
+    for (uint32_t i = 0; i < 600; i++) {
+        spool_drop(w->spool, later[i], SPOOL_DELIVERED);
+    }
+    assert_int_equal(spool_save(w->spool, NULL), 0);
+    end_without_that_version(start);
+}
+
+static void a_note_waits_in_memory_for_a_disk_that_takes_it(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        uint64_t id = begin_with_a_hidden_version();
+
+        w->sim->read_only = i % 2 == 0;
+        w->sim->size_max = 1;
+        send_and_confirm(id);
+        if (i >= 2) {
+            w->sim->read_only = false;
+            w->sim->size_max = 0;
+            assert_int_equal(spool_save(w->spool, NULL), 0);
+        }
+        end_without_that_version(i >= 2 ? start : tick);
+    }
+}
+
+/* The older version appears while the request waits for its connection. */
+static void a_version_that_is_under_way_is_not_followed_by_an_older_one(
+    void **state)
+{
+    uint64_t id = begin_with_a_hidden_version();
+
+    (void)state;
+    fault.kind = SOUND;
+    tick();
+    assert_true(holds(2));
+    send_and_confirm(id);
+    end_without_that_version(tick);
+}
+
+static void a_file_that_bypasses_the_spool_is_noted(void **state)
+{
+    uint64_t id = begin_with_a_hidden_version();
+
+    (void)state;
+    spool_drop(w->spool, id, SPOOL_SHED);
+    spool_note_file(w->spool, "obj/2", 5);
+    end_without_that_version(start);
+}
+
+static void a_delivered_version_is_not_taken_for_an_overtaken_one(void **state)
+{
+    uint64_t id = begin_with_a_hidden_version(), newer = store_version(2);
+
+    (void)state;
+    send_and_confirm(id);
+    spool_note_sending(w->spool, &newer, 1);
+    end_without_that_version(start);
+}
+
+static void what_was_given_up_does_not_come_back(void **state)
+{
+    (void)state;
+    begin();
+    fault = (struct fault){UNREADABLE, 1, 0};
+    start();
+    for (int i = 1; i < SPOOL_READINGS; i++) {
+        tick();
+    }
+    fault.kind = SOUND;
+    for (uint64_t id = 10; id <= 11; id++) { /* 1 is of 10's class, and waits */
+        spool_drop(w->spool, id, SPOOL_DAMAGED);
+        assert_int_equal(spool_save_shed(w->spool, NULL), 0);
+        start();
+        assert_true(holds(1) && !holds(id));
+    }
+    end();
+}
+
+static void the_notes_go_when_no_older_object_is_left(void **state)
+{
+    (void)state;
+    send_and_confirm(begin_with_a_hidden_version());
+    fault.kind = SOUND;
+    tick();
+    assert_true(w->sim->files[FILES].exists);
+    deliver(w, 100, true);
+    send_and_confirm(store_version(2));
+    assert_int_equal(spool_save(w->spool, NULL), 0);
+    assert_false(w->sim->files[FILES].exists);
+    end();
 }
 
 static void a_segment_is_given_up_after_repeated_failures(void **state)
@@ -368,6 +551,16 @@ int main(void)
         cmocka_unit_test(an_error_that_passes_costs_nothing),
         cmocka_unit_test(a_segment_is_given_up_after_repeated_failures),
         cmocka_unit_test(the_newest_segment_is_counted_once),
+        cmocka_unit_test(a_version_is_noted_before_its_answer_comes),
+        cmocka_unit_test(a_torn_note_costs_no_earlier_one),
+        cmocka_unit_test(a_note_outlasts_any_number_of_deliveries),
+        cmocka_unit_test(a_note_waits_in_memory_for_a_disk_that_takes_it),
+        cmocka_unit_test(
+            a_version_that_is_under_way_is_not_followed_by_an_older_one),
+        cmocka_unit_test(a_file_that_bypasses_the_spool_is_noted),
+        cmocka_unit_test(a_delivered_version_is_not_taken_for_an_overtaken_one),
+        cmocka_unit_test(what_was_given_up_does_not_come_back),
+        cmocka_unit_test(the_notes_go_when_no_older_object_is_left),
         cmocka_unit_test(an_object_whose_parts_cannot_be_found_waits),
         cmocka_unit_test(an_object_is_given_up_after_repeated_failures),
         cmocka_unit_test(nothing_is_given_up_while_the_whole_disk_fails),
