@@ -37,7 +37,6 @@
 #include "edge-agent/mqtt/mqtt_session.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/source/sources.h"
-#include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/orders.h"
 #include "edge-agent/sync/rules.h"
 #include "edge-agent/sync/sync.h"
@@ -281,11 +280,6 @@ static int open_spool(struct agent *a, const struct agent_config *c,
     if (code == 0) {
         accounts_load(intake_accounts(a->intake), c->data);
         code = intake_open_ring(a->intake, c->data, a->below, err);
-    }
-    /* Only a cluster recognizes a repeated delivery, so another store needs the
-     * lists of held ids even on a full disk. */
-    if (code == 0 && c->s3_endpoint != NULL) {
-        (void)spool_list_prepare(intake_spool(a->intake));
     }
     if (code == 0 && a->id.drop_outside != NULL) {
         intake_drop_strays(a->intake);

@@ -117,6 +117,7 @@ int flags_intake(const struct agent_config *c, bool names,
         .local_read = c->local_read,
         .max_bytes = c->max_bytes,
         .max_objects = c->max_objects,
+        .stores_repeats = c->s3_endpoint != NULL,
     };
     int code = flags_when_full(c->when_full, &o.when_full, err);
 

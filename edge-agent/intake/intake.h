@@ -58,6 +58,7 @@ struct intake_options {
     bool local_read; /* not with age; until the rules say otherwise */
     uint64_t max_bytes, max_objects;
     enum spool_full when_full;
+    bool stores_repeats; /* see struct spool_options */
 };
 
 /* What may change while it runs; at first as the options have it. */

@@ -67,6 +67,7 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
     }
     spool_lane_count(s, e, -1);
     s->gave_up |= fate == SPOOL_SHED || fate == SPOOL_DAMAGED;
+    s->slots_agree = false;
     spool_index_remove(s->index, id);
     s->hopeless = 0;
     if (had_parts) {

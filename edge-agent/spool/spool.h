@@ -91,6 +91,9 @@ struct spool_options {
     /* Objects are shed a segment at a time. With this, a small spool that sheds
      * has segments of half the size, if it has no others yet. */
     bool may_halve;
+    /* The store cannot recognize a repeated delivery, so no start may hold a
+     * delivered object again without the newer ones (spool_refused.h). */
+    bool stores_repeats;
     /* A new segment begins: write its seal header, at most SPOOL_HEADER_MAX
      * bytes. May be NULL. */
     int (*new_segment)(void *arg, uint64_t sequence, uint8_t *header,

@@ -100,7 +100,7 @@ static int open_cursor(struct spool *s, struct err *err)
     return 0;
 }
 
-int spool_save(struct spool *s, struct err *err)
+static int save_slot(struct spool *s, struct err *err)
 {
     uint8_t block[SPOOL_BLOCK] = {0};
     struct spool_cursor c;
@@ -108,14 +108,6 @@ int spool_save(struct spool *s, struct err *err)
     uint8_t *failures;
     int code;
 
-    if (!s->cursor_moved && !s->counted) {
-        return 0;
-    }
-    if (s->options.saving != NULL) {
-        s->options.saving(s->options.arg);
-    }
-    spool_notes_save(s);
-    memset(s->notes.left, 0, sizeof s->notes.left);
     code = s->cursor_file < 0 ? open_cursor(s, err) : 0;
     c = s->cursor;
     c.generation = next_generation(s);
@@ -150,6 +142,26 @@ int spool_save(struct spool *s, struct err *err)
     s->cursor = c;
     s->cursor_moved = s->counted = s->gave_up = false;
     return 0;
+}
+
+int spool_save(struct spool *s, struct err *err)
+{
+    int code;
+
+    if (!s->cursor_moved && !s->counted) {
+        return 0;
+    }
+    if (s->options.saving != NULL) {
+        s->options.saving(s->options.arg);
+    }
+    spool_notes_save(s);
+    memset(s->notes.left, 0, sizeof s->notes.left);
+    code = save_slot(s, err);
+    if (code == 0 && s->options.stores_repeats && !s->slots_agree) {
+        code = save_slot(s, err);
+        s->slots_agree = code == 0;
+    }
+    return code;
 }
 
 void spool_save_last(struct spool *s)

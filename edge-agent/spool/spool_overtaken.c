@@ -175,16 +175,21 @@ void spool_notes_save(struct spool *s)
 
 /* ---- noting ---- */
 
+/* Saves the cursor if an earlier version of a key has just left. Otherwise a
+ * start would hold that again, and count it as overtaken, or send it after a
+ * file that the spool knows nothing of. */
+static void save_if_left(struct spool *s, uint32_t hash)
+{
+    if ((s->notes.left[hash / 8 % SPOOL_LEFT_BYTES] >> hash % 8 & 1) != 0) {
+        (void)spool_save(s, NULL);
+    }
+}
+
 static void add_note(struct spool *s, uint32_t hash, uint64_t id,
                      uint32_t digest)
 {
     uint8_t note[NOTE];
 
-    /* An earlier version that has just left must be done on the disk first, or
-     * a start would hold it again, and count it as overtaken. */
-    if ((s->notes.left[hash / 8 % SPOOL_LEFT_BYTES] >> hash % 8 & 1) != 0) {
-        (void)spool_save(s, NULL);
-    }
     store_u32(note + 4, hash);
     store_u64(note + 8, id);
     store_u32(note + 16, digest);
@@ -230,6 +235,7 @@ void spool_note_sending(struct spool *s, const uint64_t *ids, size_t count)
             uint32_t hash = e->hash;
 
             e->noted = true;
+            save_if_left(s, hash);
             add_note(s, hash, ids[i], digest_of_object(s, ids[i]));
         }
     }
@@ -240,6 +246,7 @@ void spool_note_file(struct spool *s, const char *key, size_t len)
 {
     uint32_t hash = spool_hash(key, len);
 
+    save_if_left(s, hash);
     /* A held object of the key may be newer than the file. */
     if (s->doubt.seen != NULL &&
         spool_index_find(s->index, hash, UINT64_MAX) == NULL) {

@@ -14,6 +14,8 @@
 
 #define LIST_HEAD 32U
 #define LIST_RUN 8U
+#define PAGE (32U * 1024)
+#define PAGE_RUNS ((PAGE - LIST_HEAD) / LIST_RUN)
 
 /* ---- refusals ---- */
 
@@ -165,18 +167,47 @@ const struct index_entry *spool_refused_oldest(struct spool *s,
 
 /* ---- the list of held ids ---- */
 
-static uint64_t list_place(uint64_t generation)
+static uint64_t page_place(uint64_t generation, uint64_t page)
 {
-    return 2 * SPOOL_BLOCK + (generation & 1) * SPOOL_LIST_SLOT;
+    return 2 * SPOOL_BLOCK + (2 * page + (generation & 1)) * PAGE;
 }
 
-/* Appends the runs of held and hidden ids to @out, which holds the head.
- * Returns the id up to which they are complete, which is below @next_id. */
-static uint64_t put_runs(struct spool *s, uint64_t next_id, struct buf *out)
+/* Returns how many pages of each list a file of @size bytes has. */
+static size_t pages_in(uint64_t size)
+{
+    return (size_t)((size - smaller_u64(size, 2 * SPOOL_BLOCK)) / (2 * PAGE));
+}
+
+/* Completes the page that begins at @at, and fills @out to a multiple of @unit.
+ */
+static void end_page(struct buf *out, size_t at, uint64_t through, size_t unit)
+{
+    size_t len = out->len - at;
+
+    store_u64(out->data + at + 16, through);
+    store_u32(out->data + at + 4, crc32c(0, out->data + at + 8, len - 8));
+    while (out->len < at + mem_round_up(len + (len < PAGE), unit)) {
+        put_u64(out, 0); /* an empty run ends the page */
+    }
+}
+
+static void begin_page(struct buf *out, uint64_t generation, uint64_t before)
+{
+    CHECK(out->len % PAGE == 0);
+    buf_append(out, "GWSH\0\0\0", 8);
+    put_u64(out, generation);
+    put_u64(out, 0);
+    put_u64(out, before);
+}
+
+/* Fills the empty @out with the pages that have all held and hidden ids. */
+static void put_list(struct spool *s, const struct spool_cursor *cursor,
+                     struct buf *out)
 {
     uint32_t step = 0;
     const struct index_entry *e = spool_index_walk(s->index, &step);
     uint64_t first = 0, last = 0, hidden = spool_hidden_after(s, 0);
+    size_t at = 0; /* of the page */
 
     while (e != NULL || hidden != UINT64_MAX) {
         uint64_t id = e != NULL && e->id < hidden ? e->id : hidden;
@@ -188,12 +219,13 @@ static uint64_t put_runs(struct spool *s, uint64_t next_id, struct buf *out)
             hidden = spool_hidden_after(s, id);
         }
         if (first == 0 || id != last + 1) {
-            if (out->len == SPOOL_LIST_SLOT ||
-                (first != 0 && id - last > UINT32_MAX)) {
-                return id - 1;
+            if (first != 0 &&
+                (out->len == at + PAGE || id - last > UINT32_MAX)) {
+                end_page(out, at, id - 1, PAGE);
+                at = out->len;
             }
-            if (first == 0) {
-                store_u64(out->data + 24, last = id - 1);
+            if (out->len == at) {
+                begin_page(out, cursor->generation, last = id - 1);
             }
             put_u32(out, (uint32_t)(id - last - 1));
             put_u32(out, 0);
@@ -202,28 +234,35 @@ static uint64_t put_runs(struct spool *s, uint64_t next_id, struct buf *out)
         last = id;
         store_u32(out->data + out->len - 4, (uint32_t)(last - first + 1));
     }
-    return next_id - 1;
+    if (first == 0) {
+        begin_page(out, cursor->generation, 0);
+    }
+    end_page(out, at, cursor->next_id - 1, SPOOL_BLOCK);
 }
 
 /* Returns true if the cursor alone might let a start hold an object again. */
-static bool needs_list(const struct spool *s, const struct spool_cursor *cursor)
+static bool omits_some(const struct spool *s, const struct spool_cursor *cursor)
 {
     for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
         if (s->newest_left[c] > cursor->class_done[c]) {
             return true;
         }
     }
-    return spool_refused_count(s) > 0 || s->doubt.seen != NULL;
+    return false;
 }
 
-bool spool_list_prepare(struct spool *s)
+/* Makes room for *@pages of each list. On failure, it lowers that number to the
+ * room that there is. */
+static int make_room(struct spool *s, size_t *pages, struct err *err)
 {
-    uint64_t size;
+    uint64_t size = 0;
+    int code = s->disk.size(s->disk.data, s->cursor_file, &size, err);
 
-    return s->cursor_file >= 0 &&
-           s->disk.size(s->disk.data, s->cursor_file, &size, NULL) == 0 &&
-           (size >= SPOOL_LISTS_END ||
-            spool_zero(s, s->cursor_file, size, SPOOL_LISTS_END, NULL) == 0);
+    if (code == 0 && pages_in(size) < *pages) {
+        code = spool_zero(s, s->cursor_file, size, page_place(0, *pages), err);
+    }
+    *pages = code == 0 ? *pages : pages_in(size);
+    return code;
 }
 
 /* The start has held objects again that such a list omits. If the cursor caught
@@ -231,52 +270,71 @@ bool spool_list_prepare(struct spool *s)
 static int erase_early_lists(struct spool *s, struct err *err)
 {
     for (uint64_t i = 0; i < 2; i++) {
-        int code = s->list_is_early[i]
-                       ? spool_zero(s, s->cursor_file, list_place(i),
-                                    list_place(i) + SPOOL_BLOCK, err)
-                       : 0;
-        if (code != 0) {
-            return code;
+        for (; s->early_pages[i] > 0; s->early_pages[i]--) {
+            uint64_t at = page_place(i, s->early_pages[i] - 1);
+            int code = spool_zero(s, s->cursor_file, at, at + SPOOL_BLOCK, err);
+
+            if (code != 0) {
+                return code;
+            }
         }
-        s->list_is_early[i] = false;
     }
     return 0;
+}
+
+static int write_list(struct spool *s, const struct spool_cursor *cursor,
+                      bool must_be_whole, struct err *err)
+{
+    struct buf b = {0};
+    int code;
+
+    put_list(s, cursor, &b);
+    s->list_pages = (b.len + PAGE - 1) / PAGE;
+    code = make_room(s, &s->list_pages, must_be_whole ? err : NULL);
+    code = must_be_whole ? code : 0;
+    for (size_t i = 0; code == 0 && i < s->list_pages; i++) {
+        size_t len = (size_t)smaller_u64(b.len - i * PAGE, PAGE);
+
+        code = s->disk.write(s->disk.data, s->cursor_file,
+                             page_place(cursor->generation, i),
+                             b.data + i * PAGE, len, err);
+        s->cursor.flash_bytes += len;
+    }
+    buf_free(&b);
+    return code != 0 ? code : s->disk.sync(s->disk.data, s->cursor_file, err);
 }
 
 int spool_list_save(struct spool *s, const struct spool_cursor *cursor,
                     struct err *err)
 {
-    static const uint8_t head[LIST_HEAD] = {'G', 'W', 'S', 'H'};
-    struct buf b = {0};
-    uint64_t through;
-    size_t len;
+    bool omits = omits_some(s, cursor);
     int code = erase_early_lists(s, err);
 
-    if (code != 0 || !needs_list(s, cursor) || !spool_list_prepare(s)) {
+    /* Each object can become a run of its own when the disk is already full. */
+    if (code == 0 && s->options.stores_repeats) {
+        size_t pages = spool_index_count(s->index) / PAGE_RUNS + 1;
+
+        (void)make_room(s, &pages, NULL);
+    }
+    s->list_pages = 0;
+    if (code != 0 ||
+        (!omits && spool_refused_count(s) == 0 && s->doubt.seen == NULL)) {
         return code;
     }
-    buf_append(&b, head, sizeof head);
-    through = put_runs(s, cursor->next_id, &b);
-    store_u64(b.data + 8, cursor->generation);
-    store_u64(b.data + 16, through);
-    len = mem_round_up(b.len + (b.len < SPOOL_LIST_SLOT), SPOOL_BLOCK);
-    store_u32(b.data + 4, crc32c(0, b.data + 8, b.len - 8));
-    while (b.len < len) {
-        put_u64(&b, 0); /* an empty run ends the list */
-    }
-    code = s->disk.write(s->disk.data, s->cursor_file,
-                         list_place(cursor->generation), b.data, len, err);
-    s->cursor.flash_bytes += len;
-    buf_free(&b);
-    return code != 0 ? code : s->disk.sync(s->disk.data, s->cursor_file, err);
+    return write_list(s, cursor, omits && s->options.stores_repeats, err);
 }
 
-/* Returns the length of the list at @p, or 0 if it is invalid. */
-static size_t check_list(const uint8_t *p)
+size_t spool_list_pages(const struct spool *s)
+{
+    return s->list_pages;
+}
+
+/* Returns the length of the page at @p, or 0 if it is invalid. */
+static size_t check_page(const uint8_t *p)
 {
     size_t len = LIST_HEAD;
 
-    while (len < SPOOL_LIST_SLOT && load_u32(p + len + 4) != 0) {
+    while (len < PAGE && load_u32(p + len + 4) != 0) {
         len += LIST_RUN;
     }
     return memcmp(p, "GWSH", 4) == 0 &&
@@ -285,24 +343,21 @@ static size_t check_list(const uint8_t *p)
                : 0;
 }
 
-/* Removes from the index what the list at @p shows to be done. A void whole
- * stays, because its lane must learn of it (spool_lane.h). */
-static void apply_list(struct spool *s, const uint8_t *p, size_t len)
+/* The ids after @id up to @through are done, so they are neither held nor
+ * hidden. A void whole stays, because its lane must learn of it (spool_lane.h).
+ */
+static void apply_gap(struct spool *s, uint64_t id, uint64_t through)
 {
-    uint64_t through = load_u64(p + 16), id = 0;
-    uint64_t last = load_u64(p + 24), first = last + 1; /* of a run */
     const struct index_entry *e;
-    size_t at = LIST_HEAD;
 
+    for (uint64_t i = larger_u64(id + 1, s->doubt.first);
+         i <= through && i < s->doubt.end; i++) {
+        spool_doubt_mark(s, i, true);
+    }
     while ((e = spool_index_after(s->index, id)) != NULL && e->id <= through) {
         id = e->id;
-        for (; id > last && at < len; at += LIST_RUN) {
-            first = last + 1 + load_u32(p + at);
-            last = first + load_u32(p + at + 4) - 1;
-        }
-        if ((id < first || id > last) &&
-            (e->lane < SPOOL_WHOLE ||
-             id <= s->cursor.lane_done[e->lane - SPOOL_WHOLE])) {
+        if (e->lane < SPOOL_WHOLE ||
+            id <= s->cursor.lane_done[e->lane - SPOOL_WHOLE]) {
             /* So each cursor has its own list, and none rests on the slot
              * that the next list overwrites. */
             s->newest_left[e->class_id] =
@@ -310,6 +365,21 @@ static void apply_list(struct spool *s, const uint8_t *p, size_t len)
             spool_index_remove(s->index, id);
         }
     }
+}
+
+static void apply_page(struct spool *s, const uint8_t *p, size_t len,
+                       bool is_first)
+{
+    uint64_t last = load_u64(p + 24); /* of a run */
+
+    if (is_first) {
+        apply_gap(s, 0, last);
+    }
+    for (size_t at = LIST_HEAD; at < len; at += LIST_RUN) {
+        apply_gap(s, last, last + load_u32(p + at));
+        last += (uint64_t)load_u32(p + at) + load_u32(p + at + 4);
+    }
+    apply_gap(s, last, load_u64(p + 16));
 }
 
 void spool_list_load(struct spool *s)
@@ -323,21 +393,23 @@ void spool_list_load(struct spool *s)
         return;
     }
     (void)s->disk.size(s->disk.data, file, &size, NULL);
-    p = size >= SPOOL_LISTS_END ? mem_alloc(SPOOL_LIST_SLOT) : NULL;
-    /* What a list says stays true for ever, so both count. */
-    for (uint64_t i = 0; p != NULL && i < 2; i++) {
-        size_t len = s->disk.read(s->disk.data, file, list_place(i), p,
-                                  SPOOL_LIST_SLOT, NULL) == 0
-                         ? check_list(p)
+    p = mem_alloc(PAGE);
+    /* What a page says stays true for ever, so those of both lists count. */
+    for (size_t i = 0; i < 2 * pages_in(size); i++) {
+        size_t len = s->disk.read(s->disk.data, file, page_place(i, i / 2), p,
+                                  PAGE, NULL) == 0
+                         ? check_page(p)
                          : 0;
+        if (len == 0) {
+            continue;
+        }
         /* An older cursor would take the list's gaps for lost objects. */
-        s->list_is_early[i] = len > 0 && load_u64(p + 8) > s->cursor.generation;
-        if (len > 0 && !s->list_is_early[i]) {
-            apply_list(s, p, len);
+        if (load_u64(p + 8) > s->cursor.generation) {
+            s->early_pages[i & 1] = i / 2 + 1;
+        } else {
+            apply_page(s, p, len, i < 2);
         }
-        if (len > 0 && load_u64(p + 16) >= s->next_id) {
-            s->next_id = load_u64(p + 16) + 1;
-        }
+        s->next_id = larger_u64(s->next_id, load_u64(p + 16) + 1);
     }
     free(p);
     s->disk.close(s->disk.data, file);

@@ -10,19 +10,27 @@
  * the cursor while any object is refused or hidden (spool_doubt.h), or has been
  * passed by a newer one of its class. A lost list causes repeated deliveries.
  *
- * The list stands at 8192 + 32768 * (generation % 2) in the cursor's file:
+ * A cluster recognizes those. With the option stores_repeats, the spool does
+ * not rely on that. A cursor that needs its list is then not saved without the
+ * whole of it, so room for the longest one is made as objects arrive. And a
+ * save writes both slots and both lists before the segment of an object that
+ * has left can be reused, so that any one of them may be damaged.
+ *
+ * A list has as many pages as it needs. Page N stands at
+ * 8192 + 32768 * (2 * N + generation % 2) in the cursor's file:
  *
  *    0  4  "GWSH"
  *    4  4  CRC32C of 8 to the end of the last run
  *    8  8  generation of the cursor
- *   16  8  the id up to which the list is complete
- *   24  8  the id before the first run
+ *   16  8  the id up to which the page is complete
+ *   24  8  the id before the first run; only page 0 tells of the ids up to it
  *   32     at most 4,092 runs: u32 ids skipped, u32 ids held; a run of no ids
  *          ends them
  *
- * A start ignores the objects that a valid list omits, unless the list is newer
- * than the cursor; such a list is erased. A list is synced before its cursor is
- * written, so that write makes both count at once.
+ * A start ignores the objects that a valid page omits, unless the page is newer
+ * than the cursor; such a page is erased. A list is synced before its cursor is
+ * written, so that write makes both count at once. Agents up to 0.7.0 read only
+ * page 0.
  *
  * Threads: the agent's loop.
  */
@@ -43,9 +51,8 @@ struct spool;
 
 /* Sets the held object @id aside: it is refused and resting (spool_index.h). */
 void spool_refuse(struct spool *s, uint64_t id, const char *why);
-/* Makes room for the lists, which otherwise happens when one is first needed.
- * Returns false if the disk does not allow it. */
-bool spool_list_prepare(struct spool *s);
+/* Returns how many pages the list had at the last save. */
+size_t spool_list_pages(const struct spool *s);
 size_t spool_refused_count(const struct spool *s);
 /* Returns the first refused object after @id, or NULL. It is borrowed. */
 struct index_entry *spool_refused_after(struct spool *s, uint64_t id);

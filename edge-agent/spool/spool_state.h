@@ -8,9 +8,6 @@
 
 #define SPOOL_ROUND (256U * 1024) /* bytes that wait for one write */
 
-#define SPOOL_LIST_SLOT (32U * 1024) /* room for 4,092 runs of held ids */
-#define SPOOL_LISTS_END (2 * SPOOL_BLOCK + 2 * SPOOL_LIST_SLOT)
-
 /* A segment's file. */
 struct spool_slot {
     uint64_t sequence; /* 0: holds nothing */
@@ -156,7 +153,10 @@ struct spool {
     uint64_t next_id;
     /* The highest id of each class that has left since the start. */
     uint64_t newest_left[SPOOL_INDEX_CLASSES];
-    bool list_is_early[2]; /* the start found it without its cursor */
+    size_t
+        early_pages[2]; /* of each list; the start found no cursor for them */
+    size_t list_pages;
+    bool slots_agree; /* both have been written since an object last left */
     struct spool_cursor cursor;
     bool cursor_moved;
     bool gave_up;    /* something, since the cursor was written */
@@ -232,8 +232,8 @@ void spool_lane_count(struct spool *s, const struct index_entry *e, int change);
 /* Returns the oldest refused object of a class, or NULL. */
 const struct index_entry *spool_refused_oldest(struct spool *s,
                                                uint8_t class_id);
-/* Saves the list of held ids for @cursor, if it needs one and the disk has room
- * for lists. That cursor may be written only after this has succeeded. */
+/* Saves the list of held ids for @cursor, if it needs one. That cursor may be
+ * written only after this has succeeded. */
 int spool_list_save(struct spool *s, const struct spool_cursor *cursor,
                     struct err *err);
 /* For a start: removes from the sorted index what the lists show to be done. */

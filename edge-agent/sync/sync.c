@@ -12,12 +12,14 @@
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/cert_time.h"
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/spool/spool_lane.h"
+#include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/spool/spool_trim.h"
 #include "edge-agent/sync/answer_error.h"
 #include "edge-agent/sync/backlog.h"
@@ -524,6 +526,9 @@ static void start_flight(struct flight *f, uint8_t priority_min)
 
 static void save_cursor(struct sync *s, uint64_t now)
 {
+    /* A long list is saved less often, so that it wears the disk no more. */
+    uint64_t pages = larger_u64(spool_list_pages(s->spool), 1);
+    uint64_t every_ms = pages * SAVE_MS;
     struct err err = {{0}};
     int code;
 
@@ -532,10 +537,11 @@ static void save_cursor(struct sync *s, uint64_t now)
         return;
     }
     if (s->save_ms == 0) {
-        s->save_ms = now - s->saved_ms < SAVE_MS ? s->saved_ms + SAVE_MS
-                                                 : now + SAVE_SOON_MS;
+        s->save_ms = now - s->saved_ms < every_ms ? s->saved_ms + every_ms
+                                                  : now + SAVE_SOON_MS;
     }
-    if (s->unsaved_bytes >= SAVE_BYTES && s->save_ms > now + SAVE_SOON_MS) {
+    if (s->unsaved_bytes >= pages * SAVE_BYTES &&
+        s->save_ms > now + SAVE_SOON_MS) {
         s->save_ms = now + SAVE_SOON_MS;
     }
     if (now < s->save_ms && list_empty(&s->waiters)) {

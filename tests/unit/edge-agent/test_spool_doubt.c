@@ -340,6 +340,21 @@ static void the_notes_go_when_no_older_object_is_left(void **state)
     end();
 }
 
+static void a_flawed_segment_hides_no_delivered_object(void **state)
+{
+    (void)state;
+    begin();
+    /* Object 1 is of the same class, and waits. */
+    spool_drop(w->spool, 10, SPOOL_DELIVERED);
+    assert_int_equal(spool_save(w->spool, NULL), 0);
+    fault = (struct fault){UNREADABLE, 1, 0};
+    start();
+    fault.kind = SOUND;
+    tick();
+    assert_true(holds(9) && !holds(10));
+    end();
+}
+
 static void a_segment_is_given_up_after_repeated_failures(void **state)
 {
     (void)state;
@@ -549,6 +564,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_error_that_passes_costs_nothing),
+        cmocka_unit_test(a_flawed_segment_hides_no_delivered_object),
         cmocka_unit_test(a_segment_is_given_up_after_repeated_failures),
         cmocka_unit_test(the_newest_segment_is_counted_once),
         cmocka_unit_test(a_version_is_noted_before_its_answer_comes),

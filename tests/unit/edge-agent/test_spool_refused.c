@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "base/log.h"
+#include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_refused.h"
 #include "tests/lib/spool_world.h"
 
@@ -25,6 +26,22 @@ static struct world *world_new(uint64_t seed, enum spool_full when_full,
     w->options.when_full = when_full;
     w->options.max_objects = max_objects;
     world_open(w);
+    return w;
+}
+
+static void reopen(struct world *w)
+{
+    spool_close(w->spool);
+    world_open(w);
+}
+
+/* As with --s3-endpoint. */
+static struct world *world_of_s3(uint64_t seed)
+{
+    struct world *w = world_new(seed, SPOOL_REFUSE, 100000);
+
+    w->options.stores_repeats = true;
+    reopen(w);
     return w;
 }
 
@@ -94,10 +111,10 @@ static void they_alone_outlive_a_power_cut(void **state)
     }
 }
 
-/* More runs than a list has room for; then a damaged list. */
+/* More runs than a page has room for, on a full disk; then both lists fail. */
 static void a_list_never_loses_an_object(void **state)
 {
-    struct world *w = world_new(1, SPOOL_REFUSE, 100000);
+    struct world *w = world_of_s3(1);
     struct sim_file *cursor = &w->sim->files[FILES - 1];
 
     (void)state;
@@ -105,6 +122,8 @@ static void a_list_never_loses_an_object(void **state)
         assert_int_equal(put_small(w, 5), 0);
     }
     assert_int_equal(spool_commit(w->spool, NULL), 0);
+    spool_save_last(w->spool);
+    w->sim->size_max = 1;
     for (uint64_t id = 1; id < 10000; id += 2) {
         spool_refuse(w->spool, id, "no");
         spool_drop(w->spool, id + 1, SPOOL_DELIVERED);
@@ -114,7 +133,8 @@ static void a_list_never_loses_an_object(void **state)
         spool_close(w->spool);
         world_open(w);
         for (uint64_t id = 1; id <= 10000; id++) {
-            assert_int_equal(holds(w, id), id % 2 == 1 || id > 8184 || damaged);
+            assert_int_equal(holds(w, id),
+                             id % 2 == 1 || (damaged && id <= 8184));
         }
         cursor->now[8192 + 40] ^= 1;
         cursor->now[8192 + 32768 + 40] ^= 1;
@@ -177,13 +197,12 @@ static void they_give_way_first_and_only_by_the_rule(void **state)
 
 static void a_full_disk_brings_no_delivered_object_back(void **state)
 {
-    struct world *w = world_new(1, SPOOL_REFUSE, 100);
+    struct world *w = world_of_s3(1);
 
     (void)state;
     assert_int_equal(put_small(w, 5), 0);
     assert_int_equal(put_small(w, 5), 0);
     assert_int_equal(spool_commit(w->spool, NULL), 0);
-    assert_true(spool_list_prepare(w->spool));
     w->sim->size_max = 1;
     spool_drop(w->spool, 2, SPOOL_DELIVERED);
     assert_int_equal(spool_save(w->spool, NULL), 0);
@@ -195,16 +214,21 @@ static void a_full_disk_brings_no_delivered_object_back(void **state)
 
 /* Object 1 waits. Objects 2 and 3 are versions of a key, and so are 4 and 5.
  * Only a list can tell that the older one of each pair was delivered. */
-static struct world *deliver_past_a_waiting_object(uint64_t seed)
+static struct world *put_versions(struct world *w)
 {
     static const uint8_t classes[] = {5, 5, 9, 5, 9};
-    struct world *w = world_new(seed, SPOOL_REFUSE, 100);
 
     for (size_t i = 0; i < sizeof classes; i++) {
         assert_int_equal(put_small(w, classes[i]), 0);
     }
     assert_int_equal(spool_commit(w->spool, NULL), 0);
-    assert_true(spool_list_prepare(w->spool));
+    return w;
+}
+
+static struct world *deliver_past_a_waiting_object(uint64_t seed)
+{
+    struct world *w = put_versions(world_of_s3(seed));
+
     spool_drop(w->spool, 2, SPOOL_DELIVERED);
     spool_drop(w->spool, 3, SPOOL_DELIVERED);
     return w;
@@ -234,12 +258,12 @@ static void save_badly(struct world *w, enum mishap mishap, long call)
 static void no_version_comes_back_without_the_newer_one(void **state)
 {
     (void)state;
-    for (long i = 0; i < 4 * MISHAPS; i++) { /* a save has four calls */
+    for (long i = 0; i < 8 * MISHAPS; i++) { /* a save has eight calls */
         struct world *w = deliver_past_a_waiting_object((uint64_t)i + 1);
         struct spool_status st;
         bool again;
 
-        save_badly(w, (enum mishap)(i / 4), i % 4);
+        save_badly(w, (enum mishap)(i / 8), i % 8);
         again = holds(w, 2);
         assert_int_equal(holds(w, 3), again);
         /* The older version may have been sent again by now. */
@@ -255,7 +279,7 @@ static void no_version_comes_back_without_the_newer_one(void **state)
 static void an_unfinished_save_costs_no_earlier_list(void **state)
 {
     (void)state;
-    for (long i = 0; i < 4; i++) {
+    for (long i = 0; i < 8; i++) {
         struct world *w = deliver_past_a_waiting_object(1);
 
         assert_int_equal(spool_save(w->spool, NULL), 0);
@@ -268,6 +292,57 @@ static void an_unfinished_save_costs_no_earlier_list(void **state)
     }
 }
 
+static void one_damaged_block_brings_no_version_back(void **state)
+{
+    /* The slots of the cursor, and their lists. */
+    static const size_t places[] = {0, 4096, 8192, 8192 + 32768};
+
+    (void)state;
+    for (size_t i = 0; i < 4; i++) {
+        struct world *w = deliver_past_a_waiting_object(1);
+
+        assert_int_equal(spool_save(w->spool, NULL), 0);
+        for (size_t n = i; n < i + 4; n++) { /* each start repairs it */
+            w->sim->files[FILES - 1].now[places[n % 4] + 20] ^= 1;
+            reopen(w);
+            assert_true(holds(w, 1) && !holds(w, 2) && !holds(w, 3));
+        }
+        world_free(w);
+    }
+}
+
+static void without_room_for_its_list_the_cursor_waits(void **state)
+{
+    struct world *w = put_versions(world_new(1, SPOOL_REFUSE, 100));
+
+    (void)state;
+    w->sim->size_max = 1;
+    w->options.stores_repeats = true;
+    for (uint64_t first = 2; first > 0; first--) {
+        reopen(w);
+        assert_true(holds(w, 2) && holds(w, 3));
+        for (uint64_t id = first; id <= 3; id++) {
+            spool_drop(w->spool, id, SPOOL_DELIVERED);
+        }
+        assert_int_equal(spool_save(w->spool, NULL), first > 1 ? ERR_FULL : 0);
+    }
+    reopen(w);
+    assert_true(!holds(w, 2) && !holds(w, 3) && holds(w, 4));
+    world_free(w);
+}
+
+static void no_version_comes_back_after_a_file_that_bypasses_the_spool(
+    void **state)
+{
+    struct world *w = deliver_past_a_waiting_object(1);
+
+    (void)state;
+    spool_note_file(w->spool, "b/k", 3);
+    reopen(w);
+    assert_true(!holds(w, 2) && !holds(w, 3));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +353,10 @@ int main(void)
         cmocka_unit_test(a_full_disk_brings_no_delivered_object_back),
         cmocka_unit_test(no_version_comes_back_without_the_newer_one),
         cmocka_unit_test(an_unfinished_save_costs_no_earlier_list),
+        cmocka_unit_test(
+            no_version_comes_back_after_a_file_that_bypasses_the_spool),
+        cmocka_unit_test(one_damaged_block_brings_no_version_back),
+        cmocka_unit_test(without_room_for_its_list_the_cursor_waits),
     };
 
     log_set_level(LOG_ERROR);
