@@ -90,7 +90,7 @@ static struct ring_chunk *oldest_chunk(const struct ring *r, unsigned rule)
         const struct ring_head *h = &r->chunks[i]->head;
         if (h->rule == rule && h->summary.objects > h->summary.asked &&
             h->summary.bytes > h->summary.asked_bytes &&
-            (h->summary.asked == 0 || !ring_is_set_aside(r->chunks[i])) &&
+            !(r->chunks[i]->passed_over && ring_is_set_aside(r->chunks[i])) &&
             !ring_init_is_needed(r, r->chunks[i])) {
             return r->chunks[i];
         }
@@ -132,14 +132,14 @@ static int evict_from(struct ring *r, struct ring_chunk *c, uint64_t bytes,
     if (code != 0 && code != ERR_FULL) {
         return code;
     }
-    code = ring_load(r, c, err);
+    code = ring_load_to_evict(r, c, err);
     if (code != 0 && c->head.summary.asked == 0) {
         /* An unreadable index must not stop the recording. */
         r->counters.evicted_objects += c->head.summary.objects;
         return ring_chunk_destroy(r, c, err);
     }
-    if (code != 0) { /* The next step passes over a chunk that is set aside. */
-        return ring_is_set_aside(c) ? 0 : code;
+    if (code != 0) { /* The next step may take another chunk. */
+        return c->passed_over && ring_is_set_aside(c) ? 0 : code;
     }
     r->counters.evicted_objects +=
         mark_oldest(c, larger_u64(bytes, smaller_u64(ahead, AHEAD_MAX)));

@@ -28,6 +28,7 @@ struct scan {
     unsigned unread;  /* blocks and files that could not be read */
     bool has_index;   /* that file is there, and is long enough for its heads */
     bool gone[RING_SLOTS]; /* the object's own file is not there */
+    unsigned asked;        /* objects that are asked for, and have a record */
     uint64_t lost;         /* objects without a record */
     bool doubtful;         /* another reading may find more */
 };
@@ -287,6 +288,7 @@ static void drop_missing(struct ring_table *t, struct scan *scan)
             scan->lost++;
             scan->doubtful |= scan->has_index && !scan->gone[i];
         }
+        scan->asked += state_is_asked(slot_state(t, i));
     }
 }
 
@@ -356,7 +358,8 @@ bool ring_is_set_aside(const struct ring_chunk *c)
     return clock_elapsed_ms() < c->aside_until_ms;
 }
 
-int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
+static int load(struct ring *r, struct ring_chunk *c, bool gives_way,
+                struct err *err)
 {
     const struct ring_name name = ring_index_name(c->head.number);
     bool is_patient = r->options.patience_ms > 0 && !r->options.look_only;
@@ -376,7 +379,9 @@ int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
         count_failed_run(r, c)) {
         c->aside_until_ms = clock_elapsed_ms() + r->options.patience_ms;
     }
-    if (scan.doubtful && ring_is_set_aside(c)) {
+    if (scan.doubtful && ring_is_set_aside(c) &&
+        (!gives_way || scan.asked < c->head.summary.asked)) {
+        c->passed_over |= gives_way;
         ring_table_free(c);
         (void)ring_file_uncache(r, name.text);
         return err_set(err, ERR_IO, "a part of ring/%s cannot be read",
@@ -386,7 +391,7 @@ int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
         (void)r->disk.remove(r->data, failures_name(c).text, NULL);
     }
     c->aside_until_ms = 0;
-    c->unknown = false;
+    c->unknown = c->passed_over = false;
     if (scan.lost > 0) {
         ring_count_damage(r, c->head.number, scan.lost);
     }
@@ -396,6 +401,16 @@ int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
     ring_chunk_summarize(r, c);
     c->table->dirty |= c->head.summary.leaving > 0;
     return 0;
+}
+
+int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
+{
+    return load(r, c, false, err);
+}
+
+int ring_load_to_evict(struct ring *r, struct ring_chunk *c, struct err *err)
+{
+    return load(r, c, false, NULL) == 0 ? 0 : load(r, c, true, err);
 }
 
 int ring_load_head(struct ring *r, uint64_t number, struct err *err)

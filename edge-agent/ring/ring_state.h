@@ -59,6 +59,7 @@ struct ring_chunk {
     struct ring_head head;
     struct ring_table *table; /* NULL: it is not loaded */
     bool unknown; /* the start could not read it, so the head tells nothing */
+    bool passed_over;        /* by eviction, while it is set aside */
     uint64_t aside_until_ms; /* see ring_is_set_aside; 0: it has not failed */
 };
 
@@ -173,6 +174,9 @@ int ring_load_head(struct ring *r, uint64_t number, struct err *err);
  *
  * Until then the chunk is set aside, and the result is ERR_IO. */
 int ring_load(struct ring *r, struct ring_chunk *c, struct err *err);
+/* Eviction cannot wait, so a second failed reading ends the patience, unless it
+ * lacks an object that is asked for. Then the chunk is passed over. */
+int ring_load_to_evict(struct ring *r, struct ring_chunk *c, struct err *err);
 bool ring_is_set_aside(const struct ring_chunk *c);
 void ring_table_new(struct ring *r, struct ring_chunk *c);
 void ring_table_free(struct ring_chunk *c);

@@ -695,18 +695,25 @@ static void short_runs_give_a_record_up_at_their_sixth_failure(void **state)
     bit_is_wrong = false;
 }
 
-static void recording_goes_on_while_the_oldest_index_is_set_aside(void **state)
+/* Object 0 is misread. Only if it is asked for does its chunk wait. */
+static void a_wrong_bit_makes_no_other_object_give_way(void **state)
 {
     (void)state;
-    write_sample();
-    start();
-    assert_true(change(0, RING_REQUESTED));
-    ring_close(ring);
-    bit_is_wrong = true;
-    start_patiently();
-    store(20, LARGE);
-    bit_is_wrong = false;
-    assert_int_equal(state_of(0), RING_REQUESTED);
+    for (size_t asked = 0; asked < 3; asked++) { /* 2: none */
+        begin(MIB);
+        store(2, 100);
+        store(12, LARGE);
+        assert_true(asked == 2 || change(asked, RING_REQUESTED));
+        ring_close(ring);
+        bit_is_wrong = true;
+        start_patiently();
+        store(5, LARGE);
+        bit_is_wrong = false;
+        assert_true(asked == 2 || state_of(asked) == RING_REQUESTED);
+        for (size_t n = 10; asked > 0 && n < count; n++) {
+            assert_int_equal(state_of(n), RING_KEPT);
+        }
+    }
 }
 
 static void a_removal_overwrites_no_neighbour_that_is_misread(void **state)
@@ -870,7 +877,7 @@ int main(void)
         cmocka_unit_test(an_unreadable_index_is_set_aside_and_read_again),
         cmocka_unit_test(a_removal_overwrites_no_neighbour_that_is_misread),
         cmocka_unit_test(short_runs_give_a_record_up_at_their_sixth_failure),
-        cmocka_unit_test(recording_goes_on_while_the_oldest_index_is_set_aside),
+        cmocka_unit_test(a_wrong_bit_makes_no_other_object_give_way),
         cmocka_unit_test(a_wrong_checksum_costs_an_object_only_if_it_stays),
         cmocka_unit_test(damaged_neighbours_each_have_their_own_patience),
         cmocka_unit_test(an_unreadable_object_goes_only_from_a_disk_that_works),
