@@ -66,7 +66,8 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
         s->cursor.misread_id = s->cursor.misreads = 0;
     }
     spool_lane_count(s, e, -1);
-    s->gave_up |= fate == SPOOL_SHED || fate == SPOOL_DAMAGED;
+    s->gave_up |= fate == SPOOL_SHED;
+    s->lost_some |= fate == SPOOL_DAMAGED;
     s->slots_agree = false;
     spool_index_remove(s->index, id);
     s->hopeless = 0;

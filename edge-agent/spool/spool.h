@@ -275,7 +275,8 @@ void spool_add_mark(struct spool *s, uint64_t mark);
 uint64_t spool_mark(const struct spool *s, size_t number);
 /* As spool_save, if something was given up since: before anything newer is
  * told to the cluster, for a start would hold the older one again. A read-only
- * or full disk is no error here: delivering the rest matters more. */
+ * or full disk is no error here: delivering the rest matters more. Nor is any
+ * failure if the objects were damaged, because that disk may be dying. */
 int spool_save_shed(struct spool *s, struct err *err);
 
 struct spool_status {

@@ -140,7 +140,7 @@ static int save_slot(struct spool *s, struct err *err)
         return err_wrap(err, code, "cursor");
     }
     s->cursor = c;
-    s->cursor_moved = s->counted = s->gave_up = false;
+    s->cursor_moved = s->counted = s->gave_up = s->lost_some = false;
     return 0;
 }
 
@@ -195,9 +195,9 @@ int spool_take_ids(struct spool *s, size_t count, uint64_t *first,
 
 int spool_save_shed(struct spool *s, struct err *err)
 {
-    int code = s->gave_up ? spool_save(s, err) : 0;
+    int code = s->gave_up || s->lost_some ? spool_save(s, err) : 0;
 
-    return err_is_no_room(code) ? 0 : code;
+    return err_is_no_room(code) || !s->gave_up ? 0 : code;
 }
 
 void spool_count_rejected(struct spool *s)

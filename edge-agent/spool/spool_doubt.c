@@ -99,7 +99,7 @@ static void end_doubt(struct spool *s)
         for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
             s->newest_left[c] = larger_u64(s->newest_left[c], s->doubt.end - 1);
         }
-        s->gave_up = true;
+        s->lost_some = true;
     }
     for (uint32_t i = 0; i < s->slot_count; i++) {
         struct spool_slot *slot = &s->slots[i];

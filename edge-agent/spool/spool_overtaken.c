@@ -206,9 +206,9 @@ void spool_note_leaving(struct spool *s, uint32_t hash)
 
 /* Returns true if an older object of the key of @e may yet be sent after it:
  *
- *     an older one of its hash is held, and is stranded    no: passed on
- * purpose one is held that may have come to light just now     yes none is held
- * if ids are hidden
+ *     an older one of its hash is stranded    no: it is passed on purpose
+ *     another older one is held               yes: it has just come to light
+ *     none is held                            only if ids are hidden
  */
 static bool may_overtake(struct spool *s, const struct index_entry *e)
 {

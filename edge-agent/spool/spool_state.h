@@ -160,6 +160,7 @@ struct spool {
     struct spool_cursor cursor;
     bool cursor_moved;
     bool gave_up;    /* something, since the cursor was written */
+    bool lost_some;  /* the same, but as damaged */
     bool counted;    /* counters changed that are worth no write of their own */
     bool unwritable; /* the last write failed */
     bool name_unsynced; /* a new file may be whole, and its name not durable */

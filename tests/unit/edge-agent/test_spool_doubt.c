@@ -326,6 +326,17 @@ static void what_was_given_up_does_not_come_back(void **state)
     end();
 }
 
+static void a_damaged_object_stops_no_delivery_from_a_failing_disk(void **state)
+{
+    (void)state;
+    send_and_confirm(begin_with_a_hidden_version());
+    fault.kind = SOUND;
+    tick();
+    w->sim->cut = true; /* Every write fails. */
+    assert_int_equal(spool_save_shed(w->spool, NULL), 0);
+    end_without_that_version(cut_power);
+}
+
 static void the_notes_go_when_no_older_object_is_left(void **state)
 {
     (void)state;
@@ -576,6 +587,8 @@ int main(void)
         cmocka_unit_test(a_file_that_bypasses_the_spool_is_noted),
         cmocka_unit_test(a_delivered_version_is_not_taken_for_an_overtaken_one),
         cmocka_unit_test(what_was_given_up_does_not_come_back),
+        cmocka_unit_test(
+            a_damaged_object_stops_no_delivery_from_a_failing_disk),
         cmocka_unit_test(the_notes_go_when_no_older_object_is_left),
         cmocka_unit_test(an_object_whose_parts_cannot_be_found_waits),
         cmocka_unit_test(an_object_is_given_up_after_repeated_failures),
