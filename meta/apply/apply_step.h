@@ -427,6 +427,12 @@ int link_remove(struct step *s, uint64_t bucket);
 int remote_exists(struct step *s, const struct command_bytes *name,
                   bool *found);
 
+/* ---- apply_folder.c ---- */
+
+/* A version of @key is gone, and its replica may stay. */
+int folder_note_left(struct step *s, uint64_t bucket,
+                     const struct command_bytes *key);
+
 /* ---- apply_replica.c: versions that several sites share ---- */
 
 /* Decides the number, name and time of the @i-th version that the command

@@ -38,6 +38,7 @@
 #include "meta/tables/objects/command_reseal.h"
 #include "meta/tables/registry/command_clock.h"
 #include "meta/tables/registry/command_cluster.h"
+#include "meta/tables/replication/command_folder.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/command_mend.h"
 #include "meta/tables/replication/command_site.h"

@@ -183,6 +183,7 @@ enum command_effect {
     X(OWED_AGAIN, 195, 9, owed_again, owed_again, CHANGE, FITS, ONE, OTHER) \
     X(REPLICA_MARK, 196, 9, replica_mark, replica_mark, CHANGE, FITS, ONE, OTHER) \
     X(REPLICA_LACKING, 197, 14, replica_lacking, replica_lacking, CHANGE, FITS, ONE, OTHER) \
+    X(FOLDERS_NOTE, 198, 14, folders_note, folders_note, UPKEEP, FITS, ONE, OTHER) \
     X(MOVE_REPAIR, 200, 9, move_repair, move_repair, CHANGE, FITS, ONE, OTHER) \
     X(OBJECT_RESEAL, 201, 9, object_reseal, object_reseal, AUDITED, ADDS, ONE, OTHER) \
     X(UPLOAD_RESEAL, 202, 9, upload_reseal, upload_reseal, AUDITED, ADDS, ONE, OTHER) \

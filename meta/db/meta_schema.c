@@ -651,6 +651,12 @@ static const char *const migrations =
     " remote TEXT PRIMARY KEY, url TEXT NOT NULL, stage INTEGER NOT NULL,"
     " time INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
 
+/* Format 17. meta/tables/replication/command_folder.h. */
+static const char *const left_folders =
+    "CREATE TABLE left_folder ("
+    " bucket INTEGER NOT NULL, name INTEGER NOT NULL,"
+    " PRIMARY KEY (bucket, name)) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -671,7 +677,7 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&erasure_work, &erased_keys, &remote_marks, &undone},
     {&revocations, &rule_locks, &ledger},
     {&lock_setters, &fetches},
-    {&proofs, &walks, &erased_copies, &migrations}};
+    {&proofs, &walks, &erased_copies, &migrations, &left_folders}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -40,6 +40,7 @@ static const char *const dump_queries[] = {
     "SELECT 'erased_copy', * FROM erased_copy ORDER BY request, family, n",
     "SELECT 'walk', * FROM walk ORDER BY bucket, kind",
     "SELECT 'migration', * FROM migration ORDER BY remote",
+    "SELECT 'left_folder', * FROM left_folder ORDER BY bucket, name",
     "SELECT 'key_shares', * FROM key_shares",
     "SELECT 'spoiled', * FROM spoiled ORDER BY cause",
     "SELECT 'garbage', * FROM garbage ORDER BY id",

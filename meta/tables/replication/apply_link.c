@@ -321,15 +321,26 @@ static int owe_removal(struct step *s, uint64_t bucket,
                : rc;
 }
 
+/* Only an erasure is always sent and confirmed. But for a version with a
+ * foreign id, even that depends on the remote's listing. */
+static bool may_leave_replica(const struct step *s, const struct version_row *v)
+{
+    bool is_erased_there = (s->bucket_flags & BUCKET_LINKED) != 0 &&
+                           is_ordered(s) && !version_name_is_hashed(v->name) &&
+                           (what_of_removal(s, v) & META_OWED_ERASED) != 0;
+
+    return (v->flags & VERSION_IS_MARKER) == 0 && !is_erased_there;
+}
+
 int link_note_removed(struct step *s, uint64_t bucket,
                       const struct command_bytes *key,
                       const struct version_row *v)
 {
     unsigned queues;
-    int rc;
+    int rc = may_leave_replica(s, v) ? folder_note_left(s, bucket, key) : 0;
 
-    if ((s->bucket_flags & BUCKET_LINKED) == 0) {
-        return 0;
+    if (rc != 0 || (s->bucket_flags & BUCKET_LINKED) == 0) {
+        return rc;
     }
     rc = count_queues(s, bucket, &queues);
     for (unsigned i = 0; i < queues && rc == 0; i++) {
@@ -383,7 +394,8 @@ int link_remove(struct step *s, uint64_t bucket)
 {
     int rc = step_run_all(
         s, SQL("DELETE FROM rule_lock WHERE bucket = ?1", U64(bucket)),
-        SQL("DELETE FROM rule_scan WHERE bucket = ?1", U64(bucket)));
+        SQL("DELETE FROM rule_scan WHERE bucket = ?1", U64(bucket)),
+        SQL("DELETE FROM left_folder WHERE bucket = ?1", U64(bucket)));
 
     for (unsigned n = 0; n < META_QUEUES && rc == 0; n++) {
         const struct sql_value queue = U64(META_QUEUE_ID(bucket, n));
@@ -699,6 +711,11 @@ int apply_owed_told(struct step *s, const struct command_owed_told *c)
         return keep_rest(s, queue, version, &r);
     }
     rc = remove_row(s, queue, &s->c->key, version, &r);
+    /* Without a link, the sender has only discarded the row. */
+    if (rc == 0 && is_removal(version) &&
+        (s->bucket_flags & BUCKET_LINKED) == 0) {
+        rc = folder_note_left(s, bucket, &s->c->key);
+    }
     return rc == 0 && (r.what & META_OWED_WALK) != 0
                ? mark_unsent(s, c, bucket, false)
                : rc;

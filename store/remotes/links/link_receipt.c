@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_abilities.h"
 #include "client/s3_client.h"
@@ -22,6 +21,7 @@
 #include "store/remotes/links/link_check.h"
 #include "store/remotes/links/link_erasure.h"
 #include "store/remotes/links/link_leftover.h"
+#include "store/remotes/links/link_unlisted.h"
 #include "store/store.h"
 
 #define DATE_STEP_MS 1000 /* of the header Date */
@@ -37,6 +37,7 @@ struct site {
     struct s3_client *client; /* NULL if its secret cannot be read */
     bool restored;            /* from a backup, since the request */
     bool passes_on;           /* to a store that this one does not ask */
+    bool has_hiding_key;      /* in its listing (link_unlisted_below) */
     enum verdict verdict;
 };
 
@@ -173,18 +174,24 @@ static enum verdict leave_to_check(const struct inquiry *q,
     return PENDING;
 }
 
+static struct link_search search_of(const struct inquiry *q,
+                                    const struct site *s)
+{
+    return (struct link_search){.store = q->store,
+                                .client = s->client,
+                                .bucket = q->e->bucket,
+                                .remote_bucket = q->rules.bucket,
+                                .own_site = q->own_site,
+                                .requests = q->e,
+                                .request_count = 1};
+}
+
 /* Returns NONE if @v is nothing that the erasure has left. */
 static enum verdict judge_listed(const struct inquiry *q, const struct site *s,
                                  const struct s3_version *v)
 {
     const struct meta_erase *e = q->e;
-    const struct link_search search = {.store = q->store,
-                                       .client = s->client,
-                                       .bucket = e->bucket,
-                                       .remote_bucket = q->rules.bucket,
-                                       .own_site = q->own_site,
-                                       .requests = e,
-                                       .request_count = 1};
+    const struct link_search search = search_of(q, s);
     struct link_leftover left;
     struct err err = {{0}};
 
@@ -223,16 +230,19 @@ static bool is_last_page(const struct meta_erase *e,
 }
 
 /* Looks through the remote's versions for one that the erasure has left. */
-static enum verdict search(const struct inquiry *q, const struct site *s)
+static enum verdict search(const struct inquiry *q, struct site *s)
 {
+    const struct link_search where = search_of(q, s);
     uint64_t end_ms = clock_mono_ms() + LIST_MS;
     struct s3_versions page = {.count = 0};
     enum verdict verdict = NONE;
     size_t next = 0;
+    bool omits;
 
     if (has_keys(q->e) && !may_have_keys(q)) {
         return CONFIRMED;
     }
+    omits = link_unlisted_is_possible(&where);
     for (bool listed = false; verdict == NONE; listed = true) {
         const struct s3_list_versions l = {.bucket = q->rules.bucket,
                                            .prefix = q->e->key,
@@ -245,7 +255,9 @@ static enum verdict search(const struct inquiry *q, const struct site *s)
         } else if (clock_mono_ms() >= end_ms) {
             verdict = judge_too_large(q, s);
         } else if (next < page.count) {
-            verdict = judge_listed(q, s, &page.items[next++]);
+            const struct s3_version *v = &page.items[next++];
+            s->has_hiding_key |= omits && link_unlisted_below(&where, v->key);
+            verdict = judge_listed(q, s, v);
         } else if (s3_client_list_versions(s->client, &l, &more, &err) != 0) {
             verdict = UNKNOWN;
         } else {
@@ -311,57 +323,18 @@ static int open_site(struct inquiry *q, const char *name, struct err *err)
     return rc;
 }
 
-/* A key that may list only its own prefix learns nothing of what is above. */
-static bool may_have_version(const struct inquiry *q, const struct site *s,
-                             const char *key)
-{
-    const struct s3_list_versions l = {
-        .bucket = q->rules.bucket, .prefix = key, .delimiter = "/"};
-    struct s3_versions page = {.count = 0};
-    struct err err = {{0}};
-    int rc = s3_client_list_versions(s->client, &l, &page, &err);
-    bool may = rc != 0 && rc != ERR_DENIED;
-
-    for (size_t i = 0; i < page.count && !may; i++) {
-        may = strcmp(page.items[i].key, key) == 0;
-    }
-    s3_versions_free(&page);
-    return may;
-}
-
-/* While MinIO has a version or a marker of the key "a", it shows "a/b" in no
- * listing of versions, whatever the prefix or the delimiter. */
-static bool is_below_object(const struct inquiry *q, const struct site *s)
-{
-    const char *key = q->e->key;
-    struct remote_marks marks;
-    struct err err = {{0}};
-    bool is = false;
-
-    if (remote_guard_marks(s->client, q->rules.bucket, &marks, &err) != 0) {
-        return true;
-    }
-    if (remote_kind_of(marks.of[MARK_PROTOCOL]) != REMOTE_MINIO) {
-        return false;
-    }
-    for (size_t len = 1; len < strlen(key) && !is; len++) {
-        if (key[len] == '/' && key[len - 1] != '/') {
-            char *above = mem_strndup(key, len);
-            is = may_have_version(q, s, above);
-            free(above);
-        }
-    }
-    return is;
-}
-
 /* Returns true if the remote may have a replica that no search can find. */
 static bool may_hide_replicas(const struct inquiry *q, const struct site *s)
 {
+    const struct link_search search = search_of(q, s);
+
     if (has_keys(q->e) && !may_have_keys(q)) {
         return false;
     }
-    return s3_abilities_may_soft_delete(s->client) ||
-           (q->e->selector != META_ERASE_POLICY && is_below_object(q, s));
+    return s3_abilities_may_soft_delete(s->client) || s->has_hiding_key ||
+           (q->e->selector != META_ERASE_POLICY &&
+            link_unlisted_is_possible(&search) &&
+            link_unlisted_above(&search, q->e->key));
 }
 
 /* The order matters: a version leaves the other site's backlog only when it is

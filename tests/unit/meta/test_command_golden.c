@@ -630,6 +630,8 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     COMMAND(out, REPLICA_LACKING, .bucket = bytes_of("bucket"),
             .key = bytes_of("key"), .version = 0x31, .lacking = true);
     sample();
+    COMMAND(out, FOLDERS_NOTE, .bucket = bytes_of("bucket"));
+    sample();
     assert_samples(GOLDEN);
 }
 

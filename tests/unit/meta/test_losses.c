@@ -37,7 +37,7 @@ static const char unreported[] =
     "skipped"
     " undone backup spoiled secrets key_shares server_key purge purge_server"
     " erase_clean changed due rule_scan usage_reached link owed remote_marks"
-    " walk migration"
+    " walk migration left_folder"
     " event event_hold event_held event_refused audit audit_checkpoint"
     " audit_state.number audit_state.hash audit_state.base bucket.due"
     " bucket.seen key_terms.used key_terms.service event_target.waiting"

@@ -18,6 +18,7 @@
 
 #include "meta/format.h"
 #include "meta/tables/history/command_timeline.h"
+#include "meta/tables/replication/command_folder.h"
 #include "meta/tables/replication/command_link.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
@@ -671,6 +672,38 @@ static void every_change_gets_there_in_order(void **state)
     }
 }
 
+static void folders_are_noted_from_the_command_on(void **state)
+{
+    static const char folders[] = "SELECT count(*) FROM left_folder";
+    struct command_expiry expiry = {BYTES("e/k"), 0, 2, 3, 0};
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    assert_int_equal(drop(&b, "old/k", put(&b, "old/k")), 0);
+    assert_int_equal(number(&b, folders), 0);
+    COMMAND(&b.command, FOLDERS_NOTE, .bucket = bytes_of("b"));
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(drop(&b, "top", put(&b, "top")), 0);
+    assert_int_equal(number(&b, folders), 1);
+
+    assert_int_equal(drop(&b, "a/b/1", put(&b, "a/b/1")), 0);
+    assert_int_equal(drop(&b, "a/b/2", put(&b, "a/b/2")), 0);
+    assert_int_equal(number(&b, folders), 3);
+
+    expiry.version = put(&b, "e/k");
+    put(&b, "e/k");
+    COMMAND(&b.command, EXPIRE, .bucket = bytes_of("b"),
+            .items = COMMAND_LIST(&expiry, 1), .time_ms = 900);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(number(&b, folders), 4);
+
+    assert_int_equal(link_to(&b, NULL), 0);
+    assert_int_equal(drop(&b, "u/k", put(&b, "u/k")), 0);
+    assert_int_equal(number(&b, folders), 5);
+    base_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -691,6 +724,7 @@ int main(void)
         cmocka_unit_test(data_that_must_stay_in_its_zones_is_not_linked),
         cmocka_unit_test(it_waits_for_all_servers_to_know_it),
         cmocka_unit_test(every_change_gets_there_in_order),
+        cmocka_unit_test(folders_are_noted_from_the_command_on),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,62 @@
+/* link_unlisted.h: says whether a remote may keep a replica that its listing
+ * omits.
+ *
+ * Only a listing finds the replica of a version that was deleted here before an
+ * erasure (link_leftover.h). But while MinIO has a version or a marker of the
+ * key "a", it omits "a/b", whatever the prefix or the delimiter, and no request
+ * tells whether there is such a key. So a bucket that is linked to MinIO notes
+ * the folders of the versions that it deletes (command_folder.h).
+ *
+ * The object that hides a replica is either in the listing, or above its
+ * prefix. One in the listing counts if its key is a noted folder, which takes
+ * no request. For those above, the remote is asked.
+ *
+ * Source: MinIO's cmd/metacache-walk.go, and its release of 2025-01-20.
+ * Threads: any that is allowed to block.
+ */
+#ifndef GODWIT_STORE_LINK_UNLISTED_H
+#define GODWIT_STORE_LINK_UNLISTED_H
+
+#include <stdbool.h>
+
+struct err;
+struct link_search;
+struct meta;
+struct meta_erase;
+struct store;
+
+/* Call it before the partition @one sends anything of @bucket to @remote. */
+int link_unlisted_prepare(struct store *store, struct meta *one,
+                          const char *bucket, const char *remote,
+                          const char *remote_bucket, struct err *err);
+
+/* The next three functions return true after a failure. The caller must have
+ * read every partition of the catalogue since the requests ended. */
+
+/* Returns true if the remote's listings can omit keys. Otherwise the other two
+ * do not apply. */
+bool link_unlisted_is_possible(const struct link_search *s);
+/* Returns true if the listed @key may hide a replica that a request covers. */
+bool link_unlisted_below(const struct link_search *s, const char *key);
+/* Returns true if an object above @prefix may hide replicas from a listing of
+ * that prefix. */
+bool link_unlisted_above(const struct link_search *s, const char *prefix);
+
+/* ---- the decisions, which are pure ---- */
+
+/* Returns true if @e may cover a version whose key lies below @key. */
+bool link_unlisted_reaches(const struct meta_erase *e, const char *key);
+
+enum link_answer { ANSWER_NO, ANSWER_YES, ANSWER_DENIED, ANSWER_FAILED };
+
+/* What is known of one folder above a prefix. */
+struct link_folder {
+    enum link_answer is_object; /* the remote lists a key of its name */
+    bool is_nearest;            /* the listing begins in it */
+    bool is_noted;              /* a version in it was deleted here */
+    bool shows_keys;            /* the remote lists a key in it */
+};
+/* Returns true if @f may hide replicas. */
+bool link_unlisted_judge(const struct link_folder *f);
+
+#endif

@@ -1,0 +1,179 @@
+"""Goal: a receipt confirms no erasure while MinIO may keep a replica that it does not list, and
+still confirms ordinary ones.
+
+Method: a store is linked to the real MinIO, which lists no key below that of another object.
+"""
+import json
+import os
+import subprocess
+
+import pytest
+
+from model import peers
+from rig.remotes import other_stores
+from rig.remotes.link_ends import End
+from rig.util import eventually
+
+ANN = {"Metadata": {"person": "ann"}}
+NARROW = "narrow", "narrow-secret"
+NARROW_POLICY = {"Version": "2012-10-17", "Statement": [
+    {"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::*/org/site/*"},
+    {"Effect": "Allow", "Action": ["s3:GetBucketVersioning", "s3:GetBucketObjectLockConfiguration"],
+     "Resource": "arn:aws:s3:::*"},
+    {"Effect": "Allow", "Action": ["s3:ListBucket", "s3:ListBucketVersions"], "Resource": "arn:aws:s3:::*",
+     "Condition": {"StringLike": {"s3:prefix": "org/site/*"}}}]}
+
+
+def program(name):
+    return peers.find(name) or pytest.skip(f"{name} is not installed")
+
+
+@pytest.fixture(scope="module")
+def minio():
+    with other_stores.minio(program("minio")) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def store(minio):
+    made = End()
+    add_remote(made, "minio", minio, other_stores.KEYS)
+    yield made
+    made.close()
+
+
+@pytest.fixture(scope="module")
+def narrow(store, minio, tmp_path_factory):
+    """Returns the arguments of a link whose access key may use only the link's prefix."""
+    folder = tmp_path_factory.mktemp("mc")
+    (folder / "policy").write_text(json.dumps(NARROW_POLICY))
+    env = {"MC_HOST_m": minio.url.replace("//", f"//{':'.join(other_stores.KEYS)}@"), "MC_UPDATE": "off",
+           "HOME": str(folder), "PATH": os.environ["PATH"]}
+    for words in (f"user add m {' '.join(NARROW)}", "policy create m narrow policy",
+                  "policy attach m narrow --user narrow"):
+        subprocess.run([program("mc"), "admin", *words.split()], env=env, cwd=folder, check=True)
+    add_remote(store, "narrow", minio, NARROW)
+    return "narrow", "--prefix", "org/site/"
+
+
+@pytest.fixture
+def here(store, minio):
+    store.bucket = {"Bucket": f"bucket{len(store.s3.list_buckets()['Buckets'])}"}
+    for s3 in store.s3, minio.s3:
+        s3.create_bucket(**store.bucket, ObjectLockEnabledForBucket=True)
+    return store
+
+
+def add_remote(end, name, minio, keys):
+    with open(os.path.join(end.server.data, "other-secret"), "w") as file:
+        file.write(keys[1])
+    end.cli("remote", "add", name, "--url", minio.url, "--access-key", keys[0], "--secret-file", file.name)
+
+
+def leave_replica(end, key):
+    """Only MinIO keeps this version of Ann's."""
+    version = end.put(key, **ANN)
+    end.drain()
+    end.s3.delete_object(**version)
+    return version
+
+
+def erase(end, key, *flags):
+    return end.erase(f"s3://{end.bucket['Bucket']}/{key}", *flags)
+
+
+def settled(end, receipt):
+    end.drain()
+    eventually(lambda: receipt() != "pending", timeout=120, every=0.2)
+    return receipt()
+
+
+def serves(minio, version):
+    return minio.s3.get_object(**version)["Body"].read() == b"x"
+
+
+@pytest.mark.parametrize("key", ["a/b", "a/b/c/d"])
+def test_an_erasure_by_subject_is_confirmed_only_when_no_object_hides_a_replica(here, minio, key):
+    here.link("minio")
+    left = leave_replica(here, key)
+    above = here.put("a")
+    receipt = erase(here, "", "--subject", "person=ann")
+    assert settled(here, receipt) == "unknown" and serves(minio, left)
+    assert receipt("replicas_may_remain") == [f"{minio.url}/{here.bucket['Bucket']}"]
+
+    here.s3.delete_object(**above)
+    minio.s3.delete_object(**above)
+    assert settled(here, receipt) == "confirmed"
+    assert "Versions" not in minio.s3.list_object_versions(**here.bucket)
+
+
+def test_an_erasure_by_prefix_allows_for_a_later_object_above_a_replica(here, minio):
+    here.link("minio")
+    left = leave_replica(here, "ann/a/b")
+    here.cli("job", "pause", "link_checks")  # A check would delete the replica while MinIO still lists it.
+    try:
+        receipt = erase(here, "ann/", "--recursive")
+        here.put("ann/a")
+        here.drain()
+    finally:
+        here.cli("job", "resume", "link_checks")
+    assert settled(here, receipt) == "unknown" and serves(minio, left)
+
+
+def test_a_version_that_is_deleted_between_two_links_is_remembered(here, minio):
+    here.link("minio")
+    left, _ = here.put("a/b", **ANN), here.put("a")
+    here.drain()
+    here.cli("link", "rm", here.bucket["Bucket"])
+    here.s3.delete_object(**left)
+    here.link("minio")
+    assert settled(here, erase(here, "", "--subject", "person=ann")) == "unknown" and serves(minio, left)
+
+
+def test_an_erasure_that_is_discarded_with_its_link_is_remembered(here, minio):
+    here.link("minio")
+    left, _ = here.put("a/b", **ANN), here.put("a")
+    here.drain()
+    with here.backlog():
+        erase(here, "a/b")
+        here.cli("link", "rm", here.bucket["Bucket"])
+    here.link("minio")
+    assert settled(here, erase(here, "", "--subject", "person=ann")) == "unknown" and serves(minio, left)
+
+
+def test_ordinary_erasures_are_confirmed(here, minio):
+    here.link("minio")
+    for key in "readme", "logs.txt", "logs/2", "both", "both/bob":
+        here.put(key)
+    leave_replica(here, "logs/1")
+    erased = here.put("both/ann", **ANN)
+    here.drain()
+    assert settled(here, erase(here, "", "--subject", "person=ann")) == "confirmed"
+    with pytest.raises(minio.s3.exceptions.ClientError, match="NoSuch"):
+        serves(minio, erased)
+
+    leave_replica(here, "both/old")
+    assert settled(here, erase(here, "logs/", "--recursive")) == "confirmed"
+    assert settled(here, erase(here, "both")) == "confirmed"
+
+
+@pytest.mark.parametrize("what", [["org/site/ann"], ["org/site/", "--recursive"]], ids=["key", "prefix"])
+def test_a_denied_listing_does_not_show_that_no_object_is_above(here, minio, narrow, what):
+    here.link(*narrow)
+    left = leave_replica(here, "org/site/ann")
+    here.put("org/site/ann")
+    minio.s3.put_object(**here.bucket, Key="org/site", Body=b"x")
+    assert settled(here, erase(here, *what)) == "unknown" and serves(minio, left)
+
+
+def test_an_access_key_that_may_list_only_its_prefix_gets_confirmations(here, narrow):
+    here.link(*narrow)
+    here.put("org/site/only")
+    here.drain()
+    assert settled(here, erase(here, "org/site/", "--recursive")) == "confirmed"
+
+    here.put("org/site/bob")
+    leave_replica(here, "org/site/old/ann")
+    here.put("org/site/cat")
+    assert settled(here, erase(here, "org/site/cat")) == "confirmed"
+    assert settled(here, erase(here, "org/site/old/", "--recursive")) == "confirmed"
