@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -35,24 +34,6 @@ bool link_unlisted_reaches(const struct meta_erase *e, const char *key)
     return is_above || (has_prefix && text_starts(key, e->key));
 }
 
-/* is an object   otherwise known of the folder       may hide
- * no                                                 no
- * yes, failed                                        yes
- * denied         the listing begins further down     no: MinIO passes it over
- * denied         no version in it was deleted here   no: no replica was left
- * denied         the remote lists a key in it        no: so it is no object
- * denied         nothing                             yes
- *
- * An object counts even if its folder is not noted, because earlier releases
- * have noted nothing. */
-bool link_unlisted_judge(const struct link_folder *f)
-{
-    if (f->is_object != ANSWER_DENIED) {
-        return f->is_object != ANSWER_NO;
-    }
-    return f->is_nearest && f->is_noted && !f->shows_keys;
-}
-
 /* ---- the facts ---- */
 
 int link_unlisted_prepare(struct store *store, struct meta *one,
@@ -82,100 +63,49 @@ bool link_unlisted_is_possible(const struct link_search *s)
            omits_keys(&marks);
 }
 
-static bool may_be_noted(const struct link_search *s, const char *folder)
-{
-    struct err err = {{0}};
-    bool is = false;
-    int rc = meta_folder_is_noted(s->store->meta, s->bucket, folder, &is, &err);
-
-    return rc != 0 || is;
-}
-
 bool link_unlisted_below(const struct link_search *s, const char *key)
 {
-    bool reaches = false;
+    struct err err = {{0}};
+    bool reaches = false, is_noted = false;
 
     for (size_t i = 0; i < s->request_count && !reaches; i++) {
         reaches = link_unlisted_reaches(&s->requests[i], key);
     }
-    return reaches && may_be_noted(s, key);
+    return reaches && (meta_folder_is_noted(s->store->meta, s->bucket, key,
+                                            &is_noted, &err) != 0 ||
+                       is_noted);
 }
 
-/* Gets the first page of what is directly at @prefix. Free @page in any case.
- */
-static int list_at(const struct link_search *s, const char *prefix,
-                   struct s3_versions *page)
+/* An access key that may list only its prefix learns nothing of what is above,
+ * and there an empty folder looks like a hidden one. To doubt it would take the
+ * confirmation from every erasure that empties the prefix. */
+static bool may_have_version(const struct link_search *s, const char *key)
 {
     const struct s3_list_versions l = {
-        .bucket = s->remote_bucket, .prefix = prefix, .delimiter = "/"};
+        .bucket = s->remote_bucket, .prefix = key, .delimiter = "/"};
+    struct s3_versions page = {.count = 0};
     struct err err = {{0}};
+    int rc = s3_client_list_versions(s->client, &l, &page, &err);
+    bool may = rc != 0 && rc != ERR_DENIED;
 
-    *page = (struct s3_versions){.count = 0};
-    return s3_client_list_versions(s->client, &l, page, &err);
-}
-
-static enum link_answer ask_for_object(const struct link_search *s,
-                                       const char *key)
-{
-    struct s3_versions page;
-    int rc = list_at(s, key, &page);
-    bool is = false;
-
-    for (size_t i = 0; i < page.count && !is; i++) {
-        is = strcmp(page.items[i].key, key) == 0;
+    for (size_t i = 0; i < page.count && !may; i++) {
+        may = strcmp(page.items[i].key, key) == 0;
     }
     s3_versions_free(&page);
-    if (rc != 0) {
-        return rc == ERR_DENIED ? ANSWER_DENIED : ANSWER_FAILED;
-    }
-    return is ? ANSWER_YES : ANSWER_NO;
+    return may;
 }
 
-/* MinIO lists the key "a/" even if it hides the others, so that one does not
- * count. */
-static bool shows_keys(const struct link_search *s, const char *folder)
-{
-    char *prefix = mem_printf("%s/", folder);
-    struct s3_versions page;
-    bool shows = false;
-
-    if (list_at(s, prefix, &page) == 0) {
-        for (size_t i = 0; i < page.count && !shows; i++) {
-            shows = strcmp(page.items[i].key, prefix) > 0;
-        }
-        for (size_t i = 0; i < page.prefix_count && !shows; i++) {
-            shows = strcmp(page.prefixes[i], prefix) > 0;
-        }
-    }
-    s3_versions_free(&page);
-    free(prefix);
-    return shows;
-}
-
-/* The folder is the first @len bytes of @prefix. */
-static bool folder_may_hide(const struct link_search *s, const char *prefix,
-                            size_t len)
-{
-    char *name = mem_strndup(prefix, len);
-    struct link_folder f = {.is_object = ask_for_object(s, name),
-                            .is_nearest = strchr(prefix + len + 1, '/') == NULL,
-                            .is_noted = may_be_noted(s, name)};
-
-    CHECK(prefix[len] == '/');
-    if (f.is_object == ANSWER_DENIED && link_unlisted_judge(&f)) {
-        f.shows_keys = shows_keys(s, name);
-    }
-    free(name);
-    return link_unlisted_judge(&f);
-}
-
+/* An object counts even if its folder is not noted, because earlier releases
+ * have noted nothing. */
 bool link_unlisted_above(const struct link_search *s, const char *prefix)
 {
     bool may = false;
 
     for (size_t len = 1; len < strlen(prefix) && !may; len++) {
         if (prefix[len] == '/' && prefix[len - 1] != '/') {
-            may = folder_may_hide(s, prefix, len);
+            char *above = mem_strndup(prefix, len);
+            may = may_have_version(s, above);
+            free(above);
         }
     }
     return may;

@@ -9,7 +9,8 @@
  *
  * The object that hides a replica is either in the listing, or above its
  * prefix. One in the listing counts if its key is a noted folder, which takes
- * no request. For those above, the remote is asked.
+ * no request. For those above, the remote is asked, if the access key may list
+ * them.
  *
  * Source: MinIO's cmd/metacache-walk.go, and its release of 2025-01-20.
  * Threads: any that is allowed to block.
@@ -42,21 +43,8 @@ bool link_unlisted_below(const struct link_search *s, const char *key);
  * that prefix. */
 bool link_unlisted_above(const struct link_search *s, const char *prefix);
 
-/* ---- the decisions, which are pure ---- */
-
-/* Returns true if @e may cover a version whose key lies below @key. */
+/* Returns true if @e may cover a version whose key lies below @key. It is a
+ * pure function. */
 bool link_unlisted_reaches(const struct meta_erase *e, const char *key);
-
-enum link_answer { ANSWER_NO, ANSWER_YES, ANSWER_DENIED, ANSWER_FAILED };
-
-/* What is known of one folder above a prefix. */
-struct link_folder {
-    enum link_answer is_object; /* the remote lists a key of its name */
-    bool is_nearest;            /* the listing begins in it */
-    bool is_noted;              /* a version in it was deleted here */
-    bool shows_keys;            /* the remote lists a key in it */
-};
-/* Returns true if @f may hide replicas. */
-bool link_unlisted_judge(const struct link_folder *f);
 
 #endif

@@ -157,23 +157,16 @@ def test_ordinary_erasures_are_confirmed(here, minio):
     assert settled(here, erase(here, "both")) == "confirmed"
 
 
-@pytest.mark.parametrize("what", [["org/site/ann"], ["org/site/", "--recursive"]], ids=["key", "prefix"])
-def test_a_denied_listing_does_not_show_that_no_object_is_above(here, minio, narrow, what):
-    here.link(*narrow)
-    left = leave_replica(here, "org/site/ann")
+@pytest.mark.parametrize("flags", [[], ["--removals"]], ids=["kept", "removals"])
+def test_an_access_key_that_may_list_only_its_prefix_gets_confirmations(here, minio, narrow, flags):
+    """That holds even when nothing is left below the prefix."""
+    here.link(*narrow, *flags)
+    leave_replica(here, "org/site/old")
     here.put("org/site/ann")
-    minio.s3.put_object(**here.bucket, Key="org/site", Body=b"x")
-    assert settled(here, erase(here, *what)) == "unknown" and serves(minio, left)
-
-
-def test_an_access_key_that_may_list_only_its_prefix_gets_confirmations(here, narrow):
-    here.link(*narrow)
-    here.put("org/site/only")
-    here.drain()
-    assert settled(here, erase(here, "org/site/", "--recursive")) == "confirmed"
-
     here.put("org/site/bob")
-    leave_replica(here, "org/site/old/ann")
-    here.put("org/site/cat")
-    assert settled(here, erase(here, "org/site/cat")) == "confirmed"
-    assert settled(here, erase(here, "org/site/old/", "--recursive")) == "confirmed"
+    here.drain()
+    earlier = erase(here, "org/site/ann")
+    assert settled(here, earlier) == "confirmed"
+    assert settled(here, erase(here, "org/site/", "--recursive")) == "confirmed"
+    assert "Versions" not in minio.s3.list_object_versions(**here.bucket)
+    assert earlier() == "confirmed"

@@ -1,8 +1,7 @@
 /* test_link_unlisted.c: which objects of a remote may hide a replica.
  *
- * Goal: an object counts only for the erasures that reach below it, and a
- * denied listing is no evidence that there is none.
- * Method: the pure functions, with a row for each case.
+ * Goal: an object counts only for the erasures that reach below it.
+ * Method: the pure function, with a row for each case.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -40,33 +39,10 @@ static void an_erasure_reaches_below_some_keys(void **state)
     }
 }
 
-static void a_folder_may_hide_unless_something_rules_that_out(void **state)
-{
-    static const struct {
-        struct link_folder folder;
-        bool may_hide;
-    } cases[] = {{{ANSWER_NO, .is_nearest = true, .is_noted = true}, false},
-                 {{.is_object = ANSWER_YES}, true},
-                 {{.is_object = ANSWER_FAILED}, true},
-                 {{ANSWER_DENIED, .is_noted = true}, false},
-                 {{ANSWER_DENIED, .is_nearest = true}, false},
-                 {{ANSWER_DENIED, .is_nearest = true, .is_noted = true,
-                   .shows_keys = true},
-                  false},
-                 {{ANSWER_DENIED, .is_nearest = true, .is_noted = true}, true}};
-
-    (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_int_equal(link_unlisted_judge(&cases[i].folder),
-                         cases[i].may_hide);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_erasure_reaches_below_some_keys),
-        cmocka_unit_test(a_folder_may_hide_unless_something_rules_that_out),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
