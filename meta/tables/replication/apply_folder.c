@@ -38,7 +38,9 @@ int folder_note_left(struct step *s, uint64_t bucket,
     }
     for (size_t len = 1; len < key->len && notes && rc == 0; len++) {
         if (key->p[len] == '/') {
-            rc = add_folder(s, bucket, key->p, len);
+            size_t noted = command_folder_noted_len(key->p, len);
+            rc = add_folder(s, bucket, key->p, noted);
+            notes = noted == len; /* the deeper folders share that row */
         }
     }
     return rc;

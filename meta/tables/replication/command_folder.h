@@ -20,6 +20,15 @@
 
 #define META_FORMAT_FOLDERS 14
 
+/* The deepest folder that has a row of its own. One command deletes up to 1,000
+ * versions, and each key can have 511 folders, which would take seconds. */
+#define META_FOLDER_DEPTH_MAX 32
+
+/* Returns how many of the @len bytes of the folder @name its row stands for.
+ * Deeper folders share one row, whose name ends with the slash after their
+ * ancestor at META_FOLDER_DEPTH_MAX. */
+size_t command_folder_noted_len(const void *name, size_t len);
+
 /* From now on, the partition notes the bucket's folders, even while the bucket
  * has no link. Fails with ERR_NO_BUCKET. */
 struct command_folders_note {

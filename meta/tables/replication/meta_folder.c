@@ -9,13 +9,14 @@
 static int partition_has(struct meta *one, const char *bucket,
                          const char *folder, bool *has, struct err *err)
 {
+    size_t len = command_folder_noted_len(folder, strlen(folder));
+
     return query_has(
         meta_query_as(
             one, READ_LOCAL, err,
             SQL("SELECT 1 FROM bucket b CROSS JOIN left_folder f"
                 " WHERE b.name = ?1 AND f.bucket = b.id AND f.name = ?2",
-                STRING(bucket),
-                U64(command_replica_key(folder, strlen(folder))))),
+                STRING(bucket), U64(command_replica_key(folder, len)))),
         has);
 }
 

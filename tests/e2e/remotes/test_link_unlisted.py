@@ -92,11 +92,12 @@ def serves(minio, version):
     return minio.s3.get_object(**version)["Body"].read() == b"x"
 
 
-@pytest.mark.parametrize("key", ["a/b", "a/b/c/d"])
-def test_an_erasure_by_subject_is_confirmed_only_when_no_object_hides_a_replica(here, minio, key):
+@pytest.mark.parametrize("folder, rest", [("a", "b"), ("a", "b/c/d"), ("a" + "/a" * 40, "b")],
+                         ids=["near", "far", "deep"])
+def test_an_erasure_by_subject_is_confirmed_only_when_no_object_hides_a_replica(here, minio, folder, rest):
     here.link("minio")
-    left = leave_replica(here, key)
-    above = here.put("a")
+    left = leave_replica(here, f"{folder}/{rest}")
+    above = here.put(folder)
     receipt = erase(here, "", "--subject", "person=ann")
     assert settled(here, receipt) == "unknown" and serves(minio, left)
     assert receipt("replicas_may_remain") == [f"{minio.url}/{here.bucket['Bucket']}"]

@@ -704,6 +704,24 @@ static void folders_are_noted_from_the_command_on(void **state)
     base_close(&b);
 }
 
+static void a_deep_key_adds_a_limited_number_of_folders(void **state)
+{
+    char key[1002] = "k";
+    struct base b;
+
+    (void)state;
+    for (size_t at = 1; at < sizeof key - 1; at += 2) {
+        memcpy(key + at, "/a", 2);
+    }
+    begin(&b);
+    COMMAND(&b.command, FOLDERS_NOTE, .bucket = bytes_of("b"));
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(drop(&b, key, put(&b, key)), 0);
+    assert_int_equal(
+        number(&b, "SELECT count(*) FROM left_folder WHERE name <> 0"), 33);
+    base_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -725,6 +743,7 @@ int main(void)
         cmocka_unit_test(it_waits_for_all_servers_to_know_it),
         cmocka_unit_test(every_change_gets_there_in_order),
         cmocka_unit_test(folders_are_noted_from_the_command_on),
+        cmocka_unit_test(a_deep_key_adds_a_limited_number_of_folders),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
