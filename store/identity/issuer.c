@@ -34,7 +34,6 @@ struct key_set {
     size_t count;
     /* From the discovery document, unchecked; NULL if that was not read. */
     char *sign_in_page, *token_endpoint;
-    uint64_t lead_ms; /* see issuer_lead_ms */
 };
 
 struct issuer {
@@ -189,28 +188,12 @@ static int take(void *arg, const struct http_response *r, const void *p,
     return 0;
 }
 
-/* A JSON document of the provider. */
-struct document {
-    struct json_tree *tree;
-    uint64_t lead_ms; /* by which its Date was ahead of this server's clock */
-};
-
-static uint64_t lead_of(const struct http_response *r)
-{
-    uint64_t date_ms = 0, now_ms = clock_real_ms();
-
-    return text_parse_http_date(http_response_text(r, "date"), &date_ms) &&
-                   date_ms > now_ms
-               ? date_ms - now_ms
-               : 0;
-}
-
-static int get(struct http_client *c, const char *path, struct document *out,
-               struct err *err)
+/* The caller frees @response and @body in any case. */
+static int fetch(struct http_client *c, const char *path,
+                 struct http_response *response, struct buf *body,
+                 struct err *err)
 {
     const struct http_header accept = {"accept", "application/json"};
-    struct http_response response = {0};
-    struct buf body = {0};
     int rc = http_client_request(c,
                                  &(struct http_request){
                                      .method = "GET",
@@ -218,19 +201,26 @@ static int get(struct http_client *c, const char *path, struct document *out,
                                      .headers = &accept,
                                      .header_count = 1,
                                      .sink = take,
-                                     .sink_arg = &body,
+                                     .sink_arg = body,
                                  },
-                                 &response, err);
+                                 response, err);
 
-    if (rc == 0 && response.status != 200) {
-        rc = err_set(err, ERR_UNAVAILABLE, "it answered %d", response.status);
+    if (rc == 0 && response->status != 200) {
+        rc = err_set(err, ERR_UNAVAILABLE, "it answered %d", response->status);
     }
+    return rc;
+}
+
+static int get(struct http_client *c, const char *path, struct json_tree **out,
+               struct err *err)
+{
+    struct http_response response = {0};
+    struct buf body = {0};
+    int rc = fetch(c, path, &response, &body, err);
+
     if (rc == 0) {
         rc = json_tree_read(body.data != NULL ? body.data : (uint8_t *)"",
-                            body.len, &out->tree, err);
-    }
-    if (rc == 0) {
-        out->lead_ms = lead_of(&response);
+                            body.len, out, err);
     }
     http_response_free(&response);
     buf_free(&body);
@@ -267,7 +257,7 @@ static int open_client(const struct record_row *p, const char *url,
 }
 
 static int get_url(const struct record_row *p, const char *url,
-                   struct document *out, struct err *err)
+                   struct json_tree **out, struct err *err)
 {
     struct http_client *c = NULL;
     const char *path = NULL;
@@ -283,15 +273,12 @@ static int get_url(const struct record_row *p, const char *url,
 static int get_set(const struct record_row *p, const char *url,
                    struct key_set **out, struct err *err)
 {
-    struct document got = {.tree = NULL};
-    int rc = get_url(p, url, &got, err);
+    struct json_tree *tree = NULL;
+    int rc = get_url(p, url, &tree, err);
 
     if (rc == 0) {
-        rc = read_set(json_tree_root(got.tree), out, err);
-        json_tree_free(got.tree);
-    }
-    if (rc == 0) {
-        (*out)->lead_ms = got.lead_ms;
+        rc = read_set(json_tree_root(tree), out, err);
+        json_tree_free(tree);
     }
     return rc;
 }
@@ -402,34 +389,36 @@ static int get_discovered_set(const struct record_row *p,
     return get_set(p, keys, out, err);
 }
 
+/* The caller frees the result. */
+static char *discovery_url(const struct record_row *p)
+{
+    const char *issuer = provider_url(p);
+
+    return mem_printf("%.*s" ISSUER_DISCOVERY,
+                      (int)strlen(issuer) - text_ends(issuer, "/"), issuer);
+}
+
 static int discover(const struct record_row *p, struct key_set **out,
                     struct err *err)
 {
-    const char *issuer = provider_url(p);
-    char *url =
-        mem_printf("%.*s" ISSUER_DISCOVERY,
-                   (int)strlen(issuer) - text_ends(issuer, "/"), issuer);
-    struct document got = {.tree = NULL};
+    char *url = discovery_url(p);
+    struct json_tree *tree = NULL;
     const struct json_node *document;
-    int rc = get_url(p, url, &got, err);
+    int rc = get_url(p, url, &tree, err);
 
     free(url);
     if (rc != 0) {
         return rc;
     }
-    document = json_tree_root(got.tree);
+    document = json_tree_root(tree);
     rc = get_discovered_set(p, document, out, err);
     if (rc == 0) {
         (*out)->sign_in_page =
             mem_strdup(json_text_or(document, "authorization_endpoint", ""));
         (*out)->token_endpoint =
             mem_strdup(json_text_or(document, "token_endpoint", ""));
-        /* The keys may come from another host. */
-        if (got.lead_ms > (*out)->lead_ms) {
-            (*out)->lead_ms = got.lead_ms;
-        }
     }
-    json_tree_free(got.tree);
+    json_tree_free(tree);
     return rc;
 }
 
@@ -438,6 +427,71 @@ static bool needs_discovery(const struct record_row *p)
 {
     return !record_row_has(p, PROVIDER_JWKS) ||
            record_row_has(p, PROVIDER_CONSOLE);
+}
+
+/* ---- the provider's time ---- */
+
+/* Returns a URL on the issuer's own host that the server fetches anyway, or
+ * NULL. The caller frees it. Another host has another clock. */
+static char *dated_url(const struct record_row *p)
+{
+    const char *jwks = record_row_text(p, PROVIDER_JWKS);
+
+    if (needs_discovery(p)) {
+        return discovery_url(p);
+    }
+    return jwks[0] != '{' && has_same_origin(provider_url(p), jwks)
+               ? mem_strdup(jwks)
+               : NULL;
+}
+
+/* Gives the latest time at which @r can have left. A cache keeps the header
+ * Date, and adds Age. Both are rounded down to whole seconds. */
+static int read_date(const struct http_response *r, uint64_t *out_ms,
+                     struct err *err)
+{
+    const char *age = http_response_text(r, "age");
+    uint64_t date_ms = 0, age_s = 0;
+
+    if (!text_parse_http_date(http_response_text(r, "date"), &date_ms) ||
+        (age[0] != '\0' && (!text_u64(age, &age_s) || age_s > UINT32_MAX))) {
+        return err_set(err, ERR_UNAVAILABLE, "its answer has no valid date");
+    }
+    *out_ms = date_ms + 1000 + (age[0] != '\0' ? (age_s + 1) * 1000 : 0);
+    return 0;
+}
+
+int issuer_ask_time(const struct record_row *p, uint64_t *latest_ms,
+                    struct err *err)
+{
+    const uint64_t asked_ms = clock_elapsed_ms();
+    char *url = dated_url(p);
+    struct http_response response = {0};
+    struct http_client *c = NULL;
+    struct buf body = {0};
+    const char *path = NULL;
+    uint64_t date_ms = 0;
+    int rc;
+
+    if (url == NULL) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the store fetches nothing from the issuer's host");
+    }
+    rc = open_client(p, url, &c, &path, err);
+    if (rc == 0) {
+        rc = fetch(c, path, &response, &body, err);
+    }
+    if (rc == 0) {
+        rc = read_date(&response, &date_ms, err);
+    }
+    if (rc == 0) {
+        *latest_ms = date_ms + (clock_elapsed_ms() - asked_ms);
+    }
+    http_response_free(&response);
+    buf_free(&body);
+    http_client_free(c);
+    free(url);
+    return rc == 0 ? 0 : ERR_UNAVAILABLE;
 }
 
 /* ---- what is known ---- */
@@ -635,23 +689,6 @@ int issuer_verify(struct issuers *s, const struct record_row *p,
     rc = consult(s, p, key_id, t, &set, err);
     pthread_mutex_unlock(&s->mutex);
     return rc;
-}
-
-uint64_t issuer_lead_ms(struct issuers *s, const struct record_row *p)
-{
-    char source[RECORD_ROW_HASH + 1];
-    uint64_t lead_ms = 0;
-
-    source_of(p, source);
-    pthread_mutex_lock(&s->mutex);
-    for (size_t i = 0; i < ISSUERS_MAX; i++) {
-        const struct issuer *one = &s->list[i];
-        if (one->set != NULL && strcmp(one->source, source) == 0) {
-            lead_ms = one->set->lead_ms;
-        }
-    }
-    pthread_mutex_unlock(&s->mutex);
-    return lead_ms;
 }
 
 /* ---- the authorization code flow ---- */

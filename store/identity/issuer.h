@@ -58,9 +58,11 @@ int issuer_check_keys(const void *text, size_t len, struct err *err);
 int issuer_verify(struct issuers *s, const struct record_row *p,
                   const char *key_id, const struct jwt *t, struct err *err);
 
-/* Returns by how much the header Date of the provider's answers was ahead of
- * this server's clock when the keys were last fetched, or 0. */
-uint64_t issuer_lead_ms(struct issuers *s, const struct record_row *p);
+/* Asks the provider for its time, and gives the latest that it can be by the
+ * headers Date and Age of the answer. Returns ERR_UNAVAILABLE if there is no
+ * such answer, or if the settings name no document on the issuer's own host. */
+int issuer_ask_time(const struct record_row *p, uint64_t *latest_ms,
+                    struct err *err);
 
 /* ---- the authorization code flow; errors are as above ---- */
 

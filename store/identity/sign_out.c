@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "meta/meta.h"
@@ -24,7 +25,8 @@
 #define PERSON_KEPT_MS (90 * DAY_MS)
 #define PROVIDER_ARN ":oidc-provider/"
 #define LEAD "lead_ms"
-#define DATE_STEP_MS 1000 /* tokens and answers are dated in whole seconds */
+#define REFUSAL "an administrator has signed this person out; sign in again"
+#define DATE_STEP_MS 1000 /* tokens are dated in whole seconds */
 #define TRIES 8           /* when sign-ins race for the row of a lead */
 
 /* ---- all sessions of a person ---- */
@@ -41,9 +43,24 @@ static int read_person(const struct store *store, const char *hash, bool local,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+struct sign_out {
+    uint64_t time_ms; /* 0 if there was none */
+    uint64_t lead_ms;
+};
+
+/* Releases up to 0.7.0 have recorded no lead. */
+static struct sign_out sign_out_in(const struct record_row *row)
+{
+    return (struct sign_out){record_row_u64(row, SIGNED_OUT),
+                             record_row_has(row, LEAD)
+                                 ? record_row_u64(row, LEAD)
+                                 : WEB_TOKEN_SKEW_MS};
+}
+
 int sign_out_person_command(const struct store *store,
                             const struct record_row *p, const char *login,
-                            uint64_t now_ms, struct buf *out, struct err *err)
+                            uint64_t now_ms, uint64_t lead_ms, struct buf *out,
+                            struct err *err)
 {
     char hash[RECORD_ROW_HASH + 1];
     struct record_row row;
@@ -52,7 +69,12 @@ int sign_out_person_command(const struct store *store,
     record_row_hash(p->stored.name, login, hash);
     rc = read_person(store, hash, false, &row, err);
     if (rc == 0) {
+        const struct sign_out last = sign_out_in(&row);
+        /* A second sign-out revives no token that the first has ended. */
+        const uint64_t ended_ms =
+            larger_u64(now_ms + lead_ms, last.time_ms + last.lead_ms);
         record_row_set_u64(&row, SIGNED_OUT, now_ms);
+        record_row_set_u64(&row, LEAD, ended_ms - now_ms);
         record_row_set_u64(&row, PERSON_UNTIL, now_ms + PERSON_KEPT_MS);
         rc = record_row_command(&row, now_ms, out, err);
     }
@@ -60,37 +82,60 @@ int sign_out_person_command(const struct store *store,
     return rc;
 }
 
-/* Gives the time of the last sign-out of the person @hash, or 0. */
+/* Gives the last sign-out of the person @hash. */
 static int read_sign_out(const struct store *store, const char *hash,
-                         uint64_t *out_ms, struct err *err)
+                         struct sign_out *out, struct err *err)
 {
     struct record_row row;
     int rc = read_person(store, hash, true, &row, err);
 
     if (rc == 0) {
-        *out_ms = record_row_u64(&row, SIGNED_OUT);
+        *out = sign_out_in(&row);
     }
     record_row_free(&row);
     return rc;
 }
 
-static int refuse(struct err *err)
-{
-    return err_set(
-        err, ERR_NOT_FOUND,
-        "an administrator has signed this person out; sign in again");
-}
-
 static int check_person(const struct store *store, const char *hash,
                         uint64_t made_ms, struct err *err)
 {
-    uint64_t signed_out_ms = 0;
-    int rc = read_sign_out(store, hash, &signed_out_ms, err);
+    struct sign_out last = {.time_ms = 0};
+    int rc = read_sign_out(store, hash, &last, err);
 
-    return signed_out_ms != 0 && made_ms <= signed_out_ms ? refuse(err) : rc;
+    if (last.time_ms == 0 || made_ms > last.time_ms) {
+        return rc;
+    }
+    return err_set(err, ERR_NOT_FOUND, REFUSAL);
 }
 
 /* ---- the tokens of a person ---- */
+
+int sign_out_ask_lead(const struct record_row *p, uint64_t *lead_ms,
+                      struct err *err)
+{
+    uint64_t latest_ms = 0, now_ms;
+    int rc = issuer_ask_time(p, &latest_ms, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    now_ms = clock_real_ms();
+    if (latest_ms > now_ms + WEB_TOKEN_SKEW_MS ||
+        latest_ms + WEB_TOKEN_SKEW_MS < now_ms) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the date of its answer is far from this server's");
+    }
+    *lead_ms = latest_ms > now_ms ? latest_ms - now_ms : 0;
+    return 0;
+}
+
+/* @shown_ms includes the step that raise_lead adds. */
+uint64_t sign_out_lead_ms(uint64_t answered_ms, uint64_t shown_ms)
+{
+    bool is_refuted = shown_ms > answered_ms + DATE_STEP_MS;
+
+    return larger_u64(shown_ms, is_refuted ? WEB_TOKEN_SKEW_MS : answered_ms);
+}
 
 /* @day counts from 1970. No provider's row has the name that is hashed here, so
  * the result is not a person's. */
@@ -138,23 +183,17 @@ static int raise_lead(struct store *store, const struct record_row *p,
     return rc;
 }
 
-/* Records the lead that is evident now. A failure stops no sign-in, because
+/* Records the lead that a token shows. A failure stops no sign-in, because
  * somebody may have to sign in to repair the store. */
 static void note_lead(struct store *store, const struct record_row *p,
                       uint64_t issued_ms)
 {
     const uint64_t now_ms = clock_real_ms();
-    uint64_t seen_ms = issuer_lead_ms(store->issuers, p), known_ms = 0;
+    const uint64_t seen_ms = issued_ms > now_ms ? issued_ms - now_ms : 0;
+    uint64_t known_ms = 0;
     struct err err = {{0}};
     int rc;
 
-    /* Such a Date is not from a clock whose tokens are accepted. */
-    if (seen_ms > WEB_TOKEN_SKEW_MS) {
-        seen_ms = 0;
-    }
-    if (issued_ms > now_ms + seen_ms) {
-        seen_ms = issued_ms - now_ms;
-    }
     if (seen_ms == 0 || meta_format(store->meta) < SIGN_OUT_PERSON_FORMAT) {
         return;
     }
@@ -178,7 +217,8 @@ int sign_out_check_token(struct store *store, const struct record_row *p,
 {
     const uint64_t issued_ms = web_token_issued_ms(t);
     char hash[RECORD_ROW_HASH + 1];
-    uint64_t signed_out_ms = 0, lead_ms = 0, day;
+    struct sign_out last = {.time_ms = 0};
+    uint64_t shown_ms = 0, day;
     int rc;
 
     if (issued_ms == 0) {
@@ -186,15 +226,20 @@ int sign_out_check_token(struct store *store, const struct record_row *p,
     }
     note_lead(store, p, issued_ms);
     record_row_hash(p->stored.name, t->subject, hash);
-    rc = read_sign_out(store, hash, &signed_out_ms, err);
-    if (rc != 0 || signed_out_ms == 0) {
+    rc = read_sign_out(store, hash, &last, err);
+    if (rc != 0 || last.time_ms == 0) {
         return rc;
     }
-    day = signed_out_ms / DAY_MS;
+    day = last.time_ms / DAY_MS;
     for (uint64_t d = day - 1; d <= day + 1 && rc == 0; d++) {
-        rc = find_lead(store, p, d, &lead_ms, err);
+        rc = find_lead(store, p, d, &shown_ms, err);
     }
-    return rc == 0 && issued_ms <= signed_out_ms + lead_ms ? refuse(err) : rc;
+    if (rc != 0 ||
+        issued_ms > last.time_ms + sign_out_lead_ms(last.lead_ms, shown_ms)) {
+        return rc;
+    }
+    return err_set(err, ERR_NOT_FOUND,
+                   REFUSAL ", which may take up to two minutes");
 }
 
 /* ---- the person of a session ---- */

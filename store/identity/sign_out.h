@@ -9,10 +9,16 @@
  * A row /provider:signed-out:HASH ends all sessions that one person got from an
  * identity provider up to some time, and the provider's tokens from before it.
  *
- * A token is dated by the provider's clock. So rows of the same form record the
- * provider's *lead* on each day: the most by which its tokens or its answers
- * were ahead of the store's clock. No token that the store has seen before a
- * sign-out is dated later than the sign-out plus that lead.
+ * A token is dated by the provider's clock, so that row also records the most
+ * by which that clock can have been ahead, which is called its *lead*. Rows of
+ * the same form record for each day the greatest lead that a token has shown.
+ * A token shows only the least that the lead can be, so it can refute the
+ * provider's answer, but cannot replace it:
+ *
+ *   the provider's answer  tokens of these days  the lead that counts
+ *   none, or implausible   any                   the whole tolerance
+ *   a time                 agree with it         that of the answer
+ *   a time                 are further ahead     the whole tolerance
  *
  * Threads: any.
  */
@@ -49,12 +55,21 @@ int sign_out_check(const struct store *store, const struct session *s,
  * those sessions would have expired by @now_ms. */
 bool sign_out_is_over(const char *row_name, uint64_t now_ms);
 
+/* Asks the OpenID Connect provider @p for its time, and gives its lead. After
+ * ERR_UNAVAILABLE, the lead to record is WEB_TOKEN_SKEW_MS. */
+int sign_out_ask_lead(const struct record_row *p, uint64_t *lead_ms,
+                      struct err *err);
+/* Returns the lead that counts, from those that a sign-out and the days around
+ * it have recorded. */
+uint64_t sign_out_lead_ms(uint64_t answered_ms, uint64_t shown_ms);
+
 /* Like sign_out_command, for all present sessions of a person of the provider
- * @p. @login is a token's subject, or a folded login name in a directory. The
- * row can be removed after its PERSON_UNTIL. */
+ * @p. @login is a token's subject, or a folded login name in a directory, whose
+ * @lead_ms is 0. The row can be removed after its PERSON_UNTIL. */
 int sign_out_person_command(const struct store *store,
                             const struct record_row *p, const char *login,
-                            uint64_t now_ms, struct buf *out, struct err *err);
+                            uint64_t now_ms, uint64_t lead_ms, struct buf *out,
+                            struct err *err);
 /* Returns ERR_NOT_FOUND if the verified token @t of the provider @p was issued
  * before its subject was signed out. It waits for the catalogue only if it has
  * a greater lead to record. */

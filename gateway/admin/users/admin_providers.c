@@ -174,9 +174,25 @@ static char *name_in_directory(struct request *r, const struct record_row *p,
     return name;
 }
 
+/* A sign-out must also work if the provider is down. */
+static uint64_t lead_of_provider(struct request *r, const struct record_row *p)
+{
+    uint64_t lead_ms = WEB_TOKEN_SKEW_MS;
+    struct err why = {{0}};
+
+    if (sign_out_ask_lead(p, &lead_ms, &why) != 0) {
+        notices_add(r,
+                    "the provider's time is unknown (%s), so the person's "
+                    "tokens of the next two minutes are refused too",
+                    why.text);
+    }
+    return lead_ms;
+}
+
 static int sign_out_of(struct request *r, const struct record_row *p,
                        const char *user, struct err *err)
 {
+    uint64_t lead_ms = 0;
     char *name = NULL;
     int rc;
 
@@ -189,6 +205,7 @@ static int sign_out_of(struct request *r, const struct record_row *p,
     if (provider_is_directory(p)) {
         name = name_in_directory(r, p, user);
     } else {
+        lead_ms = lead_of_provider(r, p);
         notices_add(r,
                     "the store has no list of this provider's people, so check "
                     "the name: it ends no session unless it is exactly the "
@@ -198,7 +215,7 @@ static int sign_out_of(struct request *r, const struct record_row *p,
                 "any access keys of the person, and sessions at other sites, "
                 "still work; use godwit key rm, and repeat this at each site");
     rc = sign_out_person_command(r->store, p, name != NULL ? name : user,
-                                 clock_real_ms(), &r->command, err);
+                                 clock_real_ms(), lead_ms, &r->command, err);
     free(name);
     if (rc != 0) {
         return rc;

@@ -368,20 +368,35 @@ def test_an_administrator_ends_the_sessions_of_one_person(store, raw, iam, corp)
         assert store.cli("provider", "sign-out", *wrong, check=False).returncode != 0
 
 
-@pytest.mark.parametrize("evidence", ["token", "date"])
-def test_a_sign_out_ends_the_tokens_of_a_provider_whose_clock_is_ahead(store, raw, request, evidence):
-    issuer = Issuer(algorithm="ES256")
-    request.addfinalizer(issuer.stop)
-    issuer.shift, issuer.proxied = 60, evidence == "token"
-    unused = issuer.token(iat=int(time.time()) + 40)
-    store.cli("provider", "add", "ahead", "--oidc", issuer.url, "--client-id", "godwit", *PATIENT)
-    request.addfinalizer(lambda: store.cli("provider", "rm", "ahead"))
-    store.cli("provider", "map", "ahead", "--claim", "sub=ann", "--attach", "readonly")
-    used = [issuer.token()] if evidence == "token" else []
-    assert all(by_token(raw, token).status == 200 for token in used)
+def test_a_sign_out_ends_the_unused_tokens_of_a_provider_whose_clock_is_ahead(store, raw, request, tmp_path):
+    """Each clock jumps after a first sign-in, and the tokens are used once they no longer lie in the future."""
+    issuers = {name: Issuer(algorithm="ES256") for name in ("direct", "cached", "given", "failing", "proxied")}
+    (tmp_path / "keys").write_text(json.dumps(issuers["given"].key_set()))
+    for name, issuer in issuers.items():
+        request.addfinalizer(issuer.stop)
+        keys = ["--jwks", str(tmp_path / "keys")] * (name == "given")
+        store.cli("provider", "add", name, "--oidc", issuer.url, "--client-id", "godwit", *PATIENT, *keys)
+        request.addfinalizer(lambda name=name: store.cli("provider", "rm", name))
+        store.cli("provider", "map", name, "--claim", "sub=ann", "--attach", "readonly")
+        assert by_token(raw, issuer.token()).status == 200
+        issuer.shift = 3
+    issuers["cached"].age = 50
+    issuers["failing"].redirect = issuers["failing"].url
+    # This token shows that the proxy's date is not the provider's, but shows only half of the difference.
+    issuers["proxied"].shift, issuers["proxied"].proxied = 60, True
+    assert by_token(raw, issuers["proxied"].token(iat=int(time.time()) + 30)).status == 200
 
-    store.cli("provider", "sign-out", "ahead", "--user", "ann")
+    unused, warned = {}, set()
+    for name, issuer in issuers.items():
+        unused[name] = issuer.token()
+        if b"two minutes" in store.cli("provider", "sign-out", name, "--user", "ann").stderr:
+            warned.add(name)
+    signed_out = time.time()
     store.restart()
-    for token in unused, *used:
-        assert "signed this person out" in refusal(by_token(raw, token))[1]
-    eventually(lambda: by_token(raw, issuer.token()).status == 200)
+    issuers["failing"].redirect = None
+    eventually(lambda: time.time() > signed_out + 3)
+    replies = {name: by_token(raw, token) for name, token in unused.items()}
+    assert [name for name, reply in replies.items() if b"signed this person out" not in reply.body] == []
+    assert warned == {"given", "failing"} and issuers["given"].asked == []
+    for name in "direct", "cached":
+        eventually(lambda name=name: by_token(raw, issuers[name].token()).status == 200)

@@ -73,6 +73,7 @@ class Issuer:
         self.discovery = {}  # replaces members of the discovery document
         self.shift = 0       # seconds that its clock is ahead
         self.proxied = False  # True: a proxy with the right time dates its answers
+        self.age = 0         # seconds that its answers have been in a cache
         self.hangs = threading.Event()  # set: it answers
         self.hangs.set()
         self.key_url = None  # where it says that its keys are
@@ -99,7 +100,12 @@ class Issuer:
                 issuer.redeem(self)
 
             def date_time_string(self, timestamp=None):
-                return super().date_time_string(time.time() + (0 if issuer.proxied else issuer.shift))
+                return super().date_time_string(time.time() + (0 if issuer.proxied else issuer.shift) - issuer.age)
+
+            def end_headers(self):
+                if issuer.age:
+                    self.send_header("Age", str(issuer.age))
+                super().end_headers()
 
             def log_message(self, *args):
                 pass
