@@ -316,6 +316,9 @@ struct meta_object {
     /* True if a bypass of governance mode has weakened its retention while the
      * bucket was linked. */
     bool is_weakened;
+    /* True if a restore has brought the version back after its erasure, and a
+     * lock has kept it. No client and no link may get it. */
+    bool is_erased;
     /* True for a delete marker, which has only a version and a time. */
     bool is_marker;
     bool is_replica; /* replicated from elsewhere (command_link.h) */
@@ -423,7 +426,9 @@ struct meta_list_query {
     uint64_t after_version;
     /* The page size, from 1 to 1000. Both keys and common prefixes count. */
     size_t max;
-    bool with_tags; /* not of uploads */
+    /* Not for uploads. It is meant for listings that show metadata to a client,
+     * so a version with @is_erased then has neither tags nor attributes. */
+    bool with_tags;
 };
 
 struct meta_list_entry {

@@ -278,6 +278,16 @@ static bool judge_object(struct request *r, const struct s3_reading *a,
     return good;
 }
 
+/* Returns true if @r learns nothing of an erased version but its locks and what
+ * a listing shows. s3_get_open sees to that for a HEAD. */
+static bool reads_nothing(const struct request *r, const char *action)
+{
+    return r->op == S3_OP_HeadObject || text_starts(action, "s3:Put") ||
+           text_starts(action, "s3:Delete") ||
+           strcmp(action, "s3:GetObjectRetention") == 0 ||
+           strcmp(action, "s3:GetObjectLegalHold") == 0;
+}
+
 bool s3_object_allowed(struct request *r, const struct s3_reading *a,
                        const struct meta_object *o)
 {
@@ -286,7 +296,13 @@ bool s3_object_allowed(struct request *r, const struct s3_reading *a,
                     ? judge_object(r, a, o, false)
                     : a->permit.allow;
 
-    return good || refuse_read(r);
+    if (!good) {
+        return refuse_read(r);
+    }
+    return !o->is_erased || reads_nothing(r, a->action) ||
+           reply_refuse(r, S3_AccessDenied,
+                        "this version was erased; a restore has brought it "
+                        "back, and it is kept only until its lock ends");
 }
 
 bool s3_listed_allowed(struct request *r, const char *action, const char *key,

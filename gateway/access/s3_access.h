@@ -80,7 +80,8 @@ bool s3_require_tagging(struct request *r, uint64_t which);
  * @a->key. Gives the rest (access_bucket_free(@a->from)). False: a reply was
  * made. */
 bool s3_require_read(struct request *r, bool version, struct s3_reading *a);
-/* It was read, @o: may it be? False: a reply was made. */
+/* It was read, @o: may it be? Of an erased version, nobody may read more than
+ * its locks. False: a reply was made. */
 bool s3_object_allowed(struct request *r, const struct s3_reading *a,
                        const struct meta_object *o);
 /* A copy keeps the tags of its source @o: may who asks read them, and give them

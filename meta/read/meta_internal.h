@@ -95,6 +95,13 @@ int meta_garbage_append(struct query q, const struct meta *one,
 /* ERR_NO_BUCKET. */
 int meta_read_bucket(struct meta_db *db, const char *bucket, uint64_t *id,
                      struct err *err);
+/* Sets *@out to whether a version is returned (ledger_id.h). It belongs to the
+ * bucket that meta_read_bucket has read last. */
+int meta_read_erased(struct meta_db *db, const char *key, uint64_t version,
+                     uint64_t modified_ms, bool *out, struct err *err);
+/* Takes the attributes and tags from @e if its @version is returned. */
+int meta_list_hide_erased(struct meta_db *db, uint64_t version,
+                          struct meta_list_entry *e, struct err *err);
 
 /* Appends a setting or a record of the bucket, if it has one. */
 int meta_config_append(struct meta_db *db, uint64_t bucket, unsigned kind,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -12,6 +13,7 @@
 #include "meta/db/meta_sql.h"
 #include "meta/db/stored_lock.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/objects/meta_bundle.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/objects/meta_lock.h"
@@ -266,6 +268,27 @@ static bool find_version(struct meta_db *db, uint64_t bucket, const char *key,
     return found;
 }
 
+/* Only a lock keeps an erased version, so other buckets pay nothing. */
+int meta_read_erased(struct meta_db *db, const char *key, uint64_t version,
+                     uint64_t modified_ms, bool *out, struct err *err)
+{
+    struct ledger_id id;
+    struct query q;
+
+    CHECK(db->bucket.name[0] != '\0');
+    *out = false;
+    if ((db->bucket.flags & BUCKET_LOCKED) == 0) {
+        return 0;
+    }
+    id = ledger_id_of_returned(ledger_id_of_version(
+        bytes_of(db->bucket.name), bytes_of(key), version, modified_ms));
+    q = sql_open(db, err,
+                 SQL("SELECT 1 FROM ledger WHERE id = ?1",
+                     BLOB_OF(id.bytes, sizeof id.bytes)));
+    *out = query_next(&q);
+    return query_close(&q);
+}
+
 static int get_version(struct meta *m, bool local, const char *bucket,
                        const char *key, uint64_t which, bool with_content,
                        struct meta_object *out, struct err *err)
@@ -289,6 +312,10 @@ static int get_version(struct meta *m, bool local, const char *bucket,
         object_row(q.row, versioned, &o);
         query_close(&q);
         rc = meta_lock_read(db, key, flags, &o, err);
+        if (rc == 0) {
+            rc = meta_read_erased(db, key, o.version, o.modified_ms,
+                                  &o.is_erased, err);
+        }
         if (rc == 0 && !o.is_marker) {
             rc = object_content(db, with_content, &o, err);
         }

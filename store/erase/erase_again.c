@@ -140,9 +140,13 @@ static int add_request(const struct request *r, struct err *err)
 
 /* ---- finding what must go ---- */
 
+/* A catalogue in which @v was returned has its fact although a lock has kept
+ * it, so that catalogue proves nothing about the lock. */
 static void doom(struct merge *g, const struct meta_identity *v,
-                 uint64_t request, bool reveals, bool unlocked)
+                 uint64_t request, bool reveals, bool seems_unlocked)
 {
+    bool unlocked = seems_unlocked && !lost_has_returned(g->lost, v);
+
     g->doomed = array_grow(g->doomed, g->doomed_count, sizeof *g->doomed);
     g->doomed[g->doomed_count++] =
         (struct doomed){mem_strdup(v->bucket),
@@ -239,7 +243,34 @@ static int see_selected(void *request, const struct meta_list_entry *e,
     return is_absent(rc) ? 0 : rc;
 }
 
-static int find_deleted(struct request *r, struct err *err)
+/* The request had finished, and runs again. That pass will leave what is locked
+ * here, and wait for it. */
+static int see_repeated(void *request, const struct meta_list_entry *e,
+                        enum meta_erased_how how, struct err *err)
+{
+    const struct request *r = request;
+    struct meta *m = r->merge->store->meta;
+    const struct meta_identity v = {.bucket = r->lost->request.bucket,
+                                    .key = e->name,
+                                    .version = e->version,
+                                    .modified_ms = e->modified_ms};
+    struct meta_object o = {0};
+    int rc = meta_listed_get(m, v.bucket, e, false, &o, err);
+    bool may_be_locked = rc == 0 && (o.hold || o.retain_ms != 0);
+
+    (void)how;
+    CHECK(r->lost->request.state == META_ERASE_DONE);
+    meta_object_free(&o);
+    if (!may_be_locked) {
+        return is_absent(rc) ? 0 : rc;
+    }
+    return meta_ledger_note_returned(m, &v, r->id, err);
+}
+
+static int walk_selected(struct request *r,
+                         int (*see)(void *, const struct meta_list_entry *,
+                                    enum meta_erased_how, struct err *),
+                         struct err *err)
 {
     struct meta_erase here = {.id = 0};
     int rc = meta_erase_get(r->merge->store->meta, r->id, &here, err);
@@ -247,7 +278,7 @@ static int find_deleted(struct request *r, struct err *err)
     if (rc == 0) {
         rc = erase_walk(&(struct erase_walk){.store = r->merge->store,
                                              .erase = &here,
-                                             .version = see_selected,
+                                             .version = see,
                                              .arg = r},
                         err);
     }
@@ -268,10 +299,16 @@ static int begin_request(struct request *r, struct err *err)
     for (size_t i = 0; i < r->lost->erased_count && rc == 0; i++) {
         rc = see_listed(r, &r->lost->erased[i], err);
     }
-    if (rc != 0 || !keeps_receipt(r) || !lost_erasure_selects(r->lost)) {
+    if (rc != 0 || !lost_erasure_selects(r->lost)) {
         return rc;
     }
-    return find_deleted(r, err);
+    if (keeps_receipt(r)) {
+        return walk_selected(r, see_selected, err);
+    }
+    return r->lost->request.state == META_ERASE_DONE &&
+                   meta_keeps_ledger(r->merge->store->meta)
+               ? walk_selected(r, see_repeated, err)
+               : 0;
 }
 
 /* ---- erasing ---- */
@@ -287,15 +324,19 @@ static int compare_doomed(const void *a, const void *b)
 }
 
 /* Nothing has shown that this version's lock had ended. The receipt of its
- * erasure must not change, so a new request waits for it. */
+ * erasure must not change, so a new request waits for it. Nobody may read it
+ * meanwhile. */
 static int await_if_locked(struct store *store, const struct doomed *d,
                            struct err *err)
 {
+    const struct meta_identity v = {.bucket = d->bucket,
+                                    .key = (const char *)d->item.key.p,
+                                    .version = d->item.version,
+                                    .modified_ms = d->item.modified_ms};
     struct meta_object o = {0};
     struct buf reason = {0}, command = {0};
-    int rc =
-        meta_version_get(store->meta, d->bucket, (const char *)d->item.key.p,
-                         d->item.version, false, &o, err);
+    int rc = meta_version_get(store->meta, v.bucket, v.key, v.version, false,
+                              &o, err);
     bool stays =
         rc == 0 && !o.is_marker && o.modified_ms == d->item.modified_ms;
 
@@ -303,6 +344,10 @@ static int await_if_locked(struct store *store, const struct doomed *d,
     meta_object_free(&o);
     if (!stays) {
         return is_absent(rc) ? 0 : rc;
+    }
+    rc = meta_ledger_note_returned(store->meta, &v, d->item.request, err);
+    if (rc != 0) {
+        return rc;
     }
     buf_printf(&reason, "a restore has brought back a version of erasure %llu",
                (unsigned long long)d->item.request);

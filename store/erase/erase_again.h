@@ -5,6 +5,9 @@
  * selector decides only about versions that the other catalogue no longer had,
  * and so could not judge. Receipts are copied, and not made again.
  *
+ * A version whose lock may still hold stays, but is recorded as returned
+ * (meta/tables/erasures/ledger_id.h), so that nobody can read it.
+ *
  * Threads: the thread that starts the server.
  */
 #ifndef GODWIT_STORE_ERASE_AGAIN_H

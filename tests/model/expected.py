@@ -22,10 +22,6 @@ EXPECTED = {
         Entry("That site still has the rule, so the locks that it has sent stay, as SITES.md says.",
               "a request is refused with 403.*object lock", "; add_rule.*; (cut_off|leave)_site.*; (drop_rule|remove_policy)"),
     ],
-    "erasures after the restore of an abandoned backup": [
-        Entry("No catalogue proves that the lock has ended, so a new erasure waits for it, as RESTORES.md says.",
-              "an abandoned backup brings back an erased version with its lock", ""),
-    ],
 }
 
 

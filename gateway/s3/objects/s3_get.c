@@ -483,14 +483,29 @@ static bool open_sealed(struct request *r, struct meta_object *o)
     return s3_require(r, "s3:ReplicateObject", r->bucket, r->key);
 }
 
+/* A HEAD must still show the locks, which somebody may have to lift. */
+static void hide_metadata(struct meta_object *o)
+{
+    free(o->attrs);
+    free(o->tags);
+    o->attrs = o->tags = NULL;
+    o->attrs_len = o->tags_len = 0;
+}
+
 bool s3_get_open(struct request *r, int status)
 {
     struct get *g = get_new(r);
     uint64_t which;
 
     if (!may_override(r) || !s3_version_param(r, &which) ||
-        !s3_version_get(r, which, !is_head(r), &g->object) ||
-        !(s3_sse_is_replica(r) && !is_head(r)
+        !s3_version_get(r, which, !is_head(r), &g->object)) {
+        return false;
+    }
+    if (g->object.is_erased) {
+        CHECK(is_head(r));
+        hide_metadata(&g->object);
+    }
+    if (!(s3_sse_is_replica(r) && !is_head(r)
               ? open_sealed(r, &g->object)
               : s3_sse_open(r, &g->object, &g->sealed, g->key))) {
         return false;

@@ -39,6 +39,13 @@ struct ledger_id ledger_id_of_body(struct command_bytes key, uint64_t body)
     return id_of(bytes_of(""), key, body, 0);
 }
 
+/* No body has the id 0. */
+struct ledger_id ledger_id_of_returned(struct ledger_id version)
+{
+    return id_of(bytes_of(""), bytes_at(version.bytes, sizeof version.bytes), 0,
+                 0);
+}
+
 int ledger_id_compare(const void *a, const void *b)
 {
     return memcmp(a, b, LEDGER_ID_BYTES);

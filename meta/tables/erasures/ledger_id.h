@@ -20,6 +20,9 @@
  * An erasure in a bucket that had never been linked has one of an empty key,
  * the null version and the time of the request.
  *
+ * An erased version that a restore has brought back, and that a lock keeps, is
+ * *returned*. It has an id of an empty bucket, its own id as the key, 0 and 0.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_META_LEDGER_ID_H
@@ -41,6 +44,9 @@ struct ledger_id ledger_id_of_version(struct command_bytes bucket,
 /* Stands for the data that copies share, in the store that has given it the id
  * @body. Unless @key is empty, it stands for that data under this key only. */
 struct ledger_id ledger_id_of_body(struct command_bytes key, uint64_t body);
+
+/* Stands for the fact that the @version is returned. */
+struct ledger_id ledger_id_of_returned(struct ledger_id version);
 
 /* For qsort and bsearch, of items that begin with an id. */
 int ledger_id_compare(const void *a, const void *b);

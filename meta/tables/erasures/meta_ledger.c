@@ -51,6 +51,16 @@ int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
                    .time_ms = clock_real_ms(), .items = COMMAND_LIST(&item, 1));
 }
 
+int meta_ledger_note_returned(struct meta *m, const struct meta_identity *v,
+                              uint64_t request, struct err *err)
+{
+    const struct ledger_id id = ledger_id_of_returned(meta_identity_id(v));
+    const struct command_fact fact = {id.bytes, request, false};
+
+    return PROPOSE(meta_at_key(m, v->bucket, v->key), err, LEDGER_ADD,
+                   .items = COMMAND_LIST(&fact, 1));
+}
+
 /* No version has an empty key. */
 static struct meta_identity unlinked_fact(const struct meta_erase *e)
 {

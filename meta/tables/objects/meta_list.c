@@ -123,37 +123,68 @@ static bool walk_next(struct walk *w, struct err *err)
            memcmp(w->key, w->q->prefix, w->prefix_len) == 0;
 }
 
-static void object_entry(sqlite3_stmt *s, struct meta_list_entry *e)
+static int object_entry(struct walk *w, struct meta_list_entry *e, struct err *)
 {
+    sqlite3_stmt *s = w->rows.row;
+
     e->size_bytes = column_u64(s, 1);
     e->modified_ms = column_u64(s, 2);
     column_text(s, 3, e->etag, META_ETAG_MAX);
     e->attrs = meta_column_bytes(s, 4, &e->attrs_len);
+    return 0;
 }
 
-static void tagged_entry(sqlite3_stmt *s, struct meta_list_entry *e)
+int meta_list_hide_erased(struct meta_db *db, uint64_t version,
+                          struct meta_list_entry *e, struct err *err)
 {
-    object_entry(s, e);
+    bool is_erased = false;
+    int rc =
+        meta_read_erased(db, e->name, version, e->modified_ms, &is_erased, err);
+
+    if (is_erased) {
+        free(e->attrs);
+        free(e->tags);
+        e->attrs = e->tags = NULL;
+        e->attrs_len = e->tags_len = 0;
+    }
+    return rc;
+}
+
+static int tagged_entry(struct walk *w, struct meta_list_entry *e,
+                        struct err *err)
+{
+    sqlite3_stmt *s = w->rows.row;
+
+    object_entry(w, e, err);
     e->tags = meta_column_bytes(s, 7, &e->tags_len);
+    return meta_list_hide_erased(
+        w->db,
+        version_name_in_row(column_u64(s, 6), column_u64(s, 5),
+                            column_u64(s, 8)),
+        e, err);
 }
 
-static void upload_entry(sqlite3_stmt *s, struct meta_list_entry *e)
+static int upload_entry(struct walk *w, struct meta_list_entry *e, struct err *)
 {
+    sqlite3_stmt *s = w->rows.row;
+
     e->modified_ms = column_u64(s, 1);
     column_fixed(s, 2, e->upload, META_UPLOAD_ID);
     e->attrs = meta_column_bytes(s, 3, &e->attrs_len);
+    return 0;
 }
 
 /* Fill @out up to q->max entries and find out whether there is one more. */
 static int collect(struct walk *w,
-                   void (*fill)(sqlite3_stmt *s, struct meta_list_entry *e),
+                   int (*fill)(struct walk *, struct meta_list_entry *,
+                               struct err *),
                    struct meta_list *out, struct err *err)
 {
     struct meta_list list = {0};
 
     CHECK(w->q->max > 0);
     list.entries = mem_calloc(w->q->max, sizeof *list.entries);
-    while (walk_next(w, err)) {
+    while (w->rows.status == 0 && walk_next(w, err)) {
         struct meta_list_entry *e;
         size_t common = meta_common_prefix(w->q, w->key, w->key_len);
         if (list.count == w->q->max) {
@@ -168,7 +199,7 @@ static int collect(struct walk *w,
             query_close(&w->rows);
         } else {
             e->name = mem_strndup((const char *)w->key, w->key_len);
-            fill(w->rows.row, e);
+            w->rows.status = fill(w, e, err);
         }
     }
     if (query_close(&w->rows) != 0) {

@@ -256,7 +256,8 @@ static int next(struct walk *w, struct rows **out, struct err *err)
     return rc;
 }
 
-static void take(struct walk *w, struct rows *t, struct meta_list_entry *e)
+static int take(struct walk *w, struct rows *t, struct meta_list_entry *e,
+                struct err *err)
 {
     uint64_t flags = column_u64(t->q.row, 6);
 
@@ -282,14 +283,16 @@ static void take(struct walk *w, struct rows *t, struct meta_list_entry *e)
         w->seen_len = t->key_len;
     }
     t->have = false;
+    return w->q->with_tags ? meta_list_hide_erased(w->db, e->version, e, err)
+                           : 0;
 }
 
 static int collect(struct walk *w, struct meta_list *list, struct err *err)
 {
     struct rows *t;
-    int rc;
+    int rc = 0;
 
-    while ((rc = next(w, &t, err)) == 0 && t != NULL) {
+    while (rc == 0 && (rc = next(w, &t, err)) == 0 && t != NULL) {
         struct meta_list_entry *e;
         size_t common = meta_common_prefix(w->q, t->key, t->key_len);
         if (list->count == w->q->max) {
@@ -302,7 +305,7 @@ static int collect(struct walk *w, struct meta_list *list, struct err *err)
             e->name = mem_strndup((const char *)t->key, common);
             skip_all_with(w, e->name, common);
         } else {
-            take(w, t, e);
+            rc = take(w, t, e, err);
         }
     }
     return rc;

@@ -305,7 +305,9 @@ static int judge_closely(struct examination *x, size_t i, struct err *err)
     struct meta_object o = {0};
     int rc = read_version(x, i, &o, err);
 
-    if (rc == 0 && is_owed(x, i, &o)) {
+    if (rc == 0 && o.is_erased) {
+        f->rule = NULL; /* no link sends it */
+    } else if (rc == 0 && is_owed(x, i, &o)) {
         f->count = LINK_PENDING;
     } else if (rc == 0) {
         /* The questions tell the remote about the version. */

@@ -247,7 +247,7 @@ static int judge_version(const struct link_transfer *t,
         t->rules, t->owed->key, o->tags, o->tags_len, o->is_marker,
         sse_kind_of(o->attrs, o->attrs_len) == SSE_KMS);
 
-    if (rule == NULL) {
+    if (rule == NULL || o->is_erased) {
         return LINK_SKIPPED;
     }
     if (!rule->enabled) {

@@ -7,12 +7,15 @@ import base64
 import contextlib
 import glob
 import json
+import pathlib
 import re
 import shutil
 
 import pytest
 
 from rig.remotes.link_ends import End, Ends, restore
+from rig.s3.s3http import crc32c
+from rig.server import run_godwit
 from rig.storage.traces import ledger_rows
 from rig.util import eventually
 
@@ -295,6 +298,89 @@ def test_no_lock_of_another_history_brings_an_erased_version_back(tmp_path):
         assert s.keys() == ["ann"]
         restore(s.server, tmp_path / "newer")
         assert s.keys() == []
+
+
+def refusals(end, version):
+    """Returns the codes with which the ways of reading @version are answered."""
+    raw, bucket, key = end.server.raw(), version["Bucket"], version["Key"]
+    named = {"versionId": version["VersionId"]}
+    source = {"x-amz-copy-source": f"/{bucket}/{key}?versionId={version['VersionId']}"}
+    replies = [raw.request("GET", bucket, key), raw.request("GET", bucket, key, query=named),
+               raw.request("GET", bucket, key, query={"tagging": "", **named}),
+               raw.request("PUT", bucket, "copy", headers=source)]
+    assert all(b"was erased" in reply.body for reply in replies if reply.status == 403)
+    assert end.s3.head_object(**version)["Metadata"] == {}
+    return {reply.status for reply in replies}
+
+
+def test_an_erased_version_that_returns_with_its_lock_is_kept_but_not_read(ends, tmp_path):
+    """It was deleted before the erasure, in a history of which no catalogue is left."""
+    other, s = ends.new_bucket()
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    held = s.put("ann", **ANN, **HELD)
+    s.put("bob", b"his", Metadata={"colour": "red"}, **HELD)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    s.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
+    s.s3.delete_object(**held)
+    s.erase(url(s), *OF_ANN)
+    restore(s.server, tmp_path / "older")
+    for backup in "newer", "newer", "older":
+        restore(s.server, tmp_path / backup)
+        assert (s.keys(), refusals(s, held), current(s, "bob")) == (["ann", "bob"], {403}, b"his")
+    for kind in {"list-type": "2"}, {"versions": ""}:
+        listing = s.server.raw().request("GET", held["Bucket"], query={"metadata": "true", **kind},
+                                         headers={"user-agent": "MinIO"}).body.lower()
+        assert b"meta-colour" in listing and b"meta-person" not in listing
+    assert s.server.raw().request("DELETE", held["Bucket"], "ann", query={"versionId": held["VersionId"]}).status == 403
+    assert s.s3.get_object_legal_hold(**held)["LegalHold"] == {"Status": "ON"}
+
+    s.link("godwit")
+    s.cli("link", "check", held["Bucket"])
+    assert other.keys() == ["bob"]
+    s.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
+    assert current(s, "ann") in (403, 404)
+    eventually(lambda: s.keys() == ["bob"], timeout=120)
+
+
+def test_a_catalogue_that_was_read_in_part_lets_no_erased_version_be_read(ends, tmp_path):
+    _, s = ends.new_bucket()
+    held = s.put("ann", **HELD)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
+    s.s3.delete_object(**held)
+    s.erase(url(s), "--recursive")
+    s.server.stop()
+    assert run_godwit("catalogue", "restore", "--data", s.server.data, "--from", str(tmp_path / "backup"), "--force").returncode == 0
+    # This byte says what the first catalogue proves (meta/restore/lost_erasures.h).
+    waiting = pathlib.Path(s.server.data, "erase-again")
+    listed = bytearray(waiting.read_bytes()[:-4])
+    listed[12] = 0
+    waiting.write_bytes(listed + crc32c(listed).to_bytes(4, "little"))
+    s.server.start()
+    s.cli("catalogue", "resume", "--yes")
+    for folder in glob.glob(f"{s.server.data}/meta.aside-*"):
+        shutil.rmtree(folder)
+    assert (s.keys(), refusals(s, held)) == (["ann"], {403})
+
+
+def test_no_repeated_restore_ends_the_compliance_of_an_erased_version(tmp_path):
+    """It was erased in a history that had lost its retention."""
+    with contextlib.closing(End()) as s:
+        s.bucket = {"Bucket": "forked"}
+        s.s3.create_bucket(**s.bucket, ObjectLockEnabledForBucket=True)
+        version = s.put("ann")
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+        s.s3.put_object_retention(**version, Retention={"Mode": "COMPLIANCE", "RetainUntilDate": "2999-01-01T00:00:00Z"})
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+        s.server.stop()
+        for folder in f"{s.server.data}/meta", *glob.glob(f"{s.server.data}/drives/*/catalogue"):
+            shutil.rmtree(folder)
+        restore(s.server, tmp_path / "older")
+        s.erase(url(s, "ann"))
+        for _ in range(2):
+            restore(s.server, tmp_path / "newer")
+            assert s.keys() == ["ann"]
+        assert refusals(s, version) == {403}
 
 
 def test_a_restore_announces_no_erased_version_as_listed_again(ends, tmp_path):

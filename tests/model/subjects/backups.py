@@ -10,6 +10,7 @@ from model.ledger import BUCKET, Fate, Ledger
 from model.machines import iam_policy, refusal, succeeded
 from model.rules import Fault, Rule, begin, need, observe, prepare, step, subject_of, wait_for
 from model.subjects.drives import all_drives, claims_all_shards, replace_in_turn
+from model.subjects.locks import unlock_and_delete
 from model.subjects.rights import call_iam
 from model.subjects.servers import remove_old_catalogues
 from model.subjects.views import PROBES
@@ -114,14 +115,16 @@ def go_back(ledger, then):
     ledger.secrets = [secret for secret in ledger.secrets if secret.revoked]
 
 
-def report_returned_versions(w, then):
-    """An abandoned backup may have a locked version that was gone before its erasure."""
+def release_returned_versions(w, then):
+    """An abandoned backup may have a locked version that was gone before its erasure. Nobody may read it. The operator
+    lifts its locks again, and deletes it."""
     for version, old in zip(w.ledger.versions, then.versions):
         was_locked = then.is_locked(old) or w.ledger.rules
         if version.fate is Fate.ERASED and version.was_deleted and was_locked:
             if (version.key, version.id) in w.store.listing(BUCKET):
-                w.report(Fault(Rule.FINAL, "an abandoned backup brings back an erased version with its lock", version))
-                version.fate = Fate.OPEN
+                if w.store.serves(version):
+                    raise Fault(Rule.FINAL, "an abandoned backup makes an erased version readable", version, ends_history=True)
+                unlock_and_delete(w, version)
 
 
 def is_public(w):
@@ -219,7 +222,7 @@ def restore_to(w, point, may_fail=False):
         raise Fault(Rule.FINAL, "a restore ends a rule's lock", ended, ends_history=True)
     go_back(w.ledger, point.ledger)
     if point.source not in w.backups.past:
-        report_returned_versions(w, point.ledger)
+        release_returned_versions(w, point.ledger)
     w.backups.past, w.backups.moment = point.past, None
     for restored in w.hooks("restored"):
         restored(w, point.memories.get(subject_of(restored)))

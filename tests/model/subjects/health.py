@@ -2,10 +2,10 @@
 import os
 import re
 
-from model.ledger import BUCKET, Fate
+from model.ledger import Fate
 from model.promise import Promise
 from model.rules import Fault, Rule, Scope, at_end, check, need, step, wait_for, watch
-from model.subjects.locks import lift_locks, shows_lock
+from model.subjects.locks import unlock_and_delete
 
 SCOPE = Scope(
     # "single" is one server without --cluster.
@@ -120,12 +120,7 @@ def delete_again(w):
     operator deletes them once more, for which later locks have to go."""
     for version in w.ledger.versions:
         if version.fate is Fate.OPEN and version.was_deleted and w.store.get(version.path, version.query).status >= 500:
-            if w.ledger.rules:
-                w.store.order(f"policy rm {BUCKET}")
-                w.ledger.rules = set()
-            if shows_lock(w.store, version):
-                lift_locks(w.store, version)
-            w.store.send("DELETE", version.path, version.query)
+            unlock_and_delete(w, version)
             w.ledger.delete(version)
 
 

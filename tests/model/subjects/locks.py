@@ -25,6 +25,16 @@ def lift_locks(store, version):
     store.send("PUT", version.path, {"retention": "", **version.query}, BYPASS, "<Retention></Retention>")
 
 
+def unlock_and_delete(w, version):
+    """Deletes a version that a restore has brought back."""
+    if w.ledger.rules:
+        w.store.order(f"policy rm {BUCKET}")
+        w.ledger.rules = set()
+    if shows_lock(w.store, version):
+        lift_locks(w.store, version)
+    w.store.send("DELETE", version.path, version.query)
+
+
 def set_hold(w, version, held, store=None):
     need(w.setting["bucket"] == "locked" and version.held != held)
     send_hold(store or w.store, version, held)
