@@ -59,24 +59,29 @@ static struct sign_out sign_out_in(const struct record_row *row)
 
 int sign_out_person_command(const struct store *store,
                             const struct record_row *p, const char *login,
-                            uint64_t now_ms, uint64_t lead_ms, struct buf *out,
+                            struct sign_out_made *made, struct buf *out,
                             struct err *err)
 {
-    char hash[RECORD_ROW_HASH + 1];
+    const uint64_t now_ms = clock_real_ms();
+    const uint64_t lead_ms = provider_is_directory(p) ? 0 : WEB_TOKEN_SKEW_MS;
+    struct sign_out_made now = {.time_ms = now_ms};
     struct record_row row;
     int rc;
 
-    record_row_hash(p->stored.name, login, hash);
-    rc = read_person(store, hash, false, &row, err);
+    record_row_hash(p->stored.name, login, now.hash);
+    rc = read_person(store, now.hash, false, &row, err);
     if (rc == 0) {
         const struct sign_out last = sign_out_in(&row);
         /* A second sign-out revives no token that the first has ended. */
-        const uint64_t ended_ms =
-            larger_u64(now_ms + lead_ms, last.time_ms + last.lead_ms);
+        now.least_lead_ms =
+            larger_u64(now_ms, last.time_ms + last.lead_ms) - now_ms;
         record_row_set_u64(&row, SIGNED_OUT, now_ms);
-        record_row_set_u64(&row, LEAD, ended_ms - now_ms);
+        record_row_set_u64(&row, LEAD, larger_u64(lead_ms, now.least_lead_ms));
         record_row_set_u64(&row, PERSON_UNTIL, now_ms + PERSON_KEPT_MS);
         rc = record_row_command(&row, now_ms, out, err);
+    }
+    if (rc == 0) {
+        *made = now;
     }
     record_row_free(&row);
     return rc;
@@ -110,8 +115,8 @@ static int check_person(const struct store *store, const char *hash,
 
 /* ---- the tokens of a person ---- */
 
-int sign_out_ask_lead(const struct record_row *p, uint64_t *lead_ms,
-                      struct err *err)
+static int ask_lead(const struct record_row *p, uint64_t *lead_ms,
+                    struct err *err)
 {
     uint64_t latest_ms = 0, now_ms;
     int rc = issuer_ask_time(p, &latest_ms, err);
@@ -127,6 +132,26 @@ int sign_out_ask_lead(const struct record_row *p, uint64_t *lead_ms,
     }
     *lead_ms = latest_ms > now_ms ? latest_ms - now_ms : 0;
     return 0;
+}
+
+int sign_out_shorten(struct store *store, const struct record_row *p,
+                     const struct sign_out_made *made, struct err *err)
+{
+    struct record_row row;
+    uint64_t lead_ms = 0;
+    int rc = ask_lead(p, &lead_ms, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = read_person(store, made->hash, false, &row, err);
+    if (rc == 0 && sign_out_in(&row).time_ms == made->time_ms) {
+        record_row_set_u64(&row, LEAD,
+                           larger_u64(lead_ms, made->least_lead_ms));
+        rc = record_row_store(store, &row, clock_real_ms(), err);
+    }
+    record_row_free(&row);
+    return rc;
 }
 
 /* @shown_ms includes the step that raise_lead adds. */

@@ -20,6 +20,9 @@
  *   a time                 agree with it         that of the answer
  *   a time                 are further ahead     the whole tolerance
  *
+ * A sign-out is first recorded with the whole tolerance, so it is in force
+ * before anybody waits for the provider. The answer then shortens the lead.
+ *
  * Threads: any.
  */
 #ifndef GODWIT_STORE_SIGN_OUT_H
@@ -55,21 +58,29 @@ int sign_out_check(const struct store *store, const struct session *s,
  * those sessions would have expired by @now_ms. */
 bool sign_out_is_over(const char *row_name, uint64_t now_ms);
 
-/* Asks the OpenID Connect provider @p for its time, and gives its lead. After
- * ERR_UNAVAILABLE, the lead to record is WEB_TOKEN_SKEW_MS. */
-int sign_out_ask_lead(const struct record_row *p, uint64_t *lead_ms,
-                      struct err *err);
 /* Returns the lead that counts, from those that a sign-out and the days around
  * it have recorded. */
 uint64_t sign_out_lead_ms(uint64_t answered_ms, uint64_t shown_ms);
 
+/* What sign_out_shorten must know of a sign-out. */
+struct sign_out_made {
+    char hash[RECORD_ROW_HASH + 1]; /* of the person */
+    uint64_t time_ms;
+    uint64_t least_lead_ms; /* keeps what earlier sign-outs have ended */
+};
+
 /* Like sign_out_command, for all present sessions of a person of the provider
- * @p. @login is a token's subject, or a folded login name in a directory, whose
- * @lead_ms is 0. The row can be removed after its PERSON_UNTIL. */
+ * @p. @login is a token's subject, or a folded login name in a directory. The
+ * row can be removed after its PERSON_UNTIL. */
 int sign_out_person_command(const struct store *store,
                             const struct record_row *p, const char *login,
-                            uint64_t now_ms, uint64_t lead_ms, struct buf *out,
+                            struct sign_out_made *made, struct buf *out,
                             struct err *err);
+/* Asks the OpenID Connect provider @p for its time, and records its lead in the
+ * sign-out @made, whose command has been applied. After an error, or if there
+ * is a newer sign-out, the row stays as it is. */
+int sign_out_shorten(struct store *store, const struct record_row *p,
+                     const struct sign_out_made *made, struct err *err);
 /* Returns ERR_NOT_FOUND if the verified token @t of the provider @p was issued
  * before its subject was signed out. It waits for the catalogue only if it has
  * a greater lead to record. */

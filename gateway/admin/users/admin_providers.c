@@ -175,24 +175,23 @@ static char *name_in_directory(struct request *r, const struct record_row *p,
 }
 
 /* A sign-out must also work if the provider is down. */
-static uint64_t lead_of_provider(struct request *r, const struct record_row *p)
+static void shorten_wait(struct request *r, const struct record_row *p,
+                         const struct sign_out_made *made)
 {
-    uint64_t lead_ms = WEB_TOKEN_SKEW_MS;
     struct err why = {{0}};
 
-    if (sign_out_ask_lead(p, &lead_ms, &why) != 0) {
+    if (sign_out_shorten(r->store, p, made, &why) != 0) {
         notices_add(r,
                     "the provider's time is unknown (%s), so the person's "
                     "tokens of the next two minutes are refused too",
                     why.text);
     }
-    return lead_ms;
 }
 
 static int sign_out_of(struct request *r, const struct record_row *p,
                        const char *user, struct err *err)
 {
-    uint64_t lead_ms = 0;
+    struct sign_out_made made;
     char *name = NULL;
     int rc;
 
@@ -205,7 +204,6 @@ static int sign_out_of(struct request *r, const struct record_row *p,
     if (provider_is_directory(p)) {
         name = name_in_directory(r, p, user);
     } else {
-        lead_ms = lead_of_provider(r, p);
         notices_add(r,
                     "the store has no list of this provider's people, so check "
                     "the name: it ends no session unless it is exactly the "
@@ -214,13 +212,16 @@ static int sign_out_of(struct request *r, const struct record_row *p,
     notices_add(r,
                 "any access keys of the person, and sessions at other sites, "
                 "still work; use godwit key rm, and repeat this at each site");
-    rc = sign_out_person_command(r->store, p, name != NULL ? name : user,
-                                 clock_real_ms(), lead_ms, &r->command, err);
+    rc = sign_out_person_command(r->store, p, name != NULL ? name : user, &made,
+                                 &r->command, err);
     free(name);
-    if (rc != 0) {
-        return rc;
+    if (rc == 0) {
+        rc = request_propose_wait(r, NULL, err);
     }
-    return request_propose_wait(r, NULL, err);
+    if (rc == 0 && !provider_is_directory(p)) {
+        shorten_wait(r, p, &made);
+    }
+    return rc;
 }
 
 static int sign_out(struct request *r, struct err *err)

@@ -4,6 +4,7 @@ else (M4), needs no provider to start (M2), and can end a session at once (M6).
 Method: requests as MinIO's clients and the console send them, with a provider on
 this machine.
 """
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -400,3 +401,21 @@ def test_a_sign_out_ends_the_unused_tokens_of_a_provider_whose_clock_is_ahead(st
     assert warned == {"given", "failing"} and issuers["given"].asked == []
     for name in "direct", "cached":
         eventually(lambda name=name: by_token(raw, issuers[name].token()).status == 200)
+
+
+def test_a_sign_out_is_in_force_before_the_provider_has_answered(store, raw, corp):
+    token = corp.token(sub="hasty", groups=["readers"])
+    hasty = Session(raw, by_token(raw, token))
+    asked = len(corp.asked)
+    corp.hangs.clear()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        try:
+            command = pool.submit(store.cli, "provider", "sign-out", "corp", "--user", "hasty")
+            eventually(lambda: len(corp.asked) > asked)
+            assert hasty.request("GET", "/photos/x").status == 403
+            assert "signed this person out" in refusal(by_token(raw, token))[1]
+        finally:
+            corp.hangs.set()
+    assert b"two minutes" not in command.result().stderr
+    assert "signed this person out" in refusal(by_token(raw, token))[1]
+    eventually(lambda: by_token(raw, corp.token(sub="hasty", groups=["readers"])).status == 200)
