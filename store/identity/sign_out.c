@@ -23,6 +23,8 @@
 #define SIGNED_OUT "signed_out_ms"
 /* A session lasts 12 hours at most, but some providers' tokens last weeks. */
 #define PERSON_KEPT_MS (90 * DAY_MS)
+/* Most providers' tokens have expired by then. */
+#define UNDATED_MS DAY_MS
 #define PROVIDER_ARN ":oidc-provider/"
 #define LEAD "lead_ms"
 #define REFUSAL "an administrator has signed this person out; sign in again"
@@ -237,6 +239,17 @@ static void note_lead(struct store *store, const struct record_row *p,
     }
 }
 
+/* The refusal also hits every later token without a date, so it must end. */
+static int check_undated(const struct sign_out *last, struct err *err)
+{
+    if (clock_real_ms() >= last->time_ms + UNDATED_MS) {
+        return 0;
+    }
+    return err_set(err, ERR_NOT_FOUND,
+                   "an administrator has signed this person out, so a token "
+                   "without the claim iat is refused for a day");
+}
+
 int sign_out_check_token(struct store *store, const struct record_row *p,
                          const struct web_token *t, struct err *err)
 {
@@ -246,14 +259,14 @@ int sign_out_check_token(struct store *store, const struct record_row *p,
     uint64_t shown_ms = 0, day;
     int rc;
 
-    if (issued_ms == 0) {
-        return 0; /* a refusal would also hit every later token */
-    }
     note_lead(store, p, issued_ms);
     record_row_hash(p->stored.name, t->subject, hash);
     rc = read_sign_out(store, hash, &last, err);
     if (rc != 0 || last.time_ms == 0) {
         return rc;
+    }
+    if (issued_ms == 0) {
+        return check_undated(&last, err);
     }
     day = last.time_ms / DAY_MS;
     for (uint64_t d = day - 1; d <= day + 1 && rc == 0; d++) {

@@ -82,8 +82,9 @@ int sign_out_person_command(const struct store *store,
 int sign_out_shorten(struct store *store, const struct record_row *p,
                      const struct sign_out_made *made, struct err *err);
 /* Returns ERR_NOT_FOUND if the verified token @t of the provider @p was issued
- * before its subject was signed out. It waits for the catalogue only if it has
- * a greater lead to record. */
+ * before its subject was signed out, or if it has no date and that sign-out is
+ * less than a day old. It waits for the catalogue only if it has a greater lead
+ * to record. */
 int sign_out_check_token(struct store *store, const struct record_row *p,
                          const struct web_token *t, struct err *err);
 

@@ -18,6 +18,7 @@ from rig.server import Server
 from rig.access.signin import (PATIENT, Session, by_console, by_token, code_for, failure, refusal, signed_sts, sts,
                                with_photos)
 from rig.util import eventually
+from rig.wall_clock import WallClock
 
 from rig.access.issuer import Issuer, Key
 from rig.access.slapd import write_certificate
@@ -419,3 +420,20 @@ def test_a_sign_out_is_in_force_before_the_provider_has_answered(store, raw, cor
     assert b"two minutes" not in command.result().stderr
     assert "signed this person out" in refusal(by_token(raw, token))[1]
     eventually(lambda: by_token(raw, corp.token(sub="hasty", groups=["readers"])).status == 200)
+
+
+def test_a_sign_out_refuses_tokens_without_a_date_for_a_day(make_server, provider, tmp_path):
+    clock = WallClock(tmp_path)
+    store = make_server(env=clock.env())
+    store.cli("provider", "add", "corp", "--oidc", provider.url, "--client-id", "godwit", *PATIENT)
+    rule(store, "groups=readers", "readonly")
+
+    def sign_in(who):
+        return by_token(store.raw(), provider.token(sub=who, groups=["readers"], iat=None, exp=int(time.time()) + 48 * 3600))
+    assert sign_in("leaver").status == 200
+    store.cli("provider", "sign-out", "corp", "--user", "leaver")
+    assert (sign_in("leaver").status, sign_in("stayer").status) == (400, 200)
+    clock.set(23 * 3600)
+    assert "without the claim iat" in refusal(sign_in("leaver"))[1]
+    clock.set(25 * 3600)
+    assert sign_in("leaver").status == 200
