@@ -29,6 +29,9 @@ struct doomed {
     char *bucket;
     uint64_t number;
     struct command_doomed item;
+    /* False if only the selector of an unfinished request has found it. The
+     * other history may never have had it, so a cancellation must spare it. */
+    bool is_final;
 };
 
 /* A lost request, as this catalogue has it. */
@@ -142,17 +145,19 @@ static int add_request(const struct request *r, struct err *err)
 
 /* A catalogue in which @v was returned has its fact although a lock has kept
  * it, so that catalogue proves nothing about the lock. */
-static void doom(struct merge *g, const struct meta_identity *v,
-                 uint64_t request, bool reveals, bool seems_unlocked)
+static struct doomed *doom(struct merge *g, const struct meta_identity *v,
+                           uint64_t request, bool reveals, bool seems_unlocked)
 {
     bool unlocked = seems_unlocked && !lost_has_returned(g->lost, v);
 
     g->doomed = array_grow(g->doomed, g->doomed_count, sizeof *g->doomed);
-    g->doomed[g->doomed_count++] =
+    g->doomed[g->doomed_count] =
         (struct doomed){mem_strdup(v->bucket),
                         v->number,
                         {bytes_of(mem_strdup(v->key)), v->version,
-                         v->modified_ms, request, reveals, unlocked}};
+                         v->modified_ms, request, reveals, unlocked},
+                        true};
+    return &g->doomed[g->doomed_count++];
 }
 
 static void see_identity(void *merge, const struct meta_identity *v)
@@ -237,7 +242,9 @@ static int see_selected(void *request, const struct meta_list_entry *e,
     if (rc == 0 && lost_keeps(g->lost, &v)) {
         keep_hidden(g, &v);
     } else if (rc == 0 && lost_fact_of(g->lost, &v) == NULL) {
-        doom(g, &v, r->id, true, g->lost->evidence == LOST_DESCENDS);
+        struct doomed *d =
+            doom(g, &v, r->id, true, g->lost->evidence == LOST_DESCENDS);
+        d->is_final = has_ended(r->lost->request.state);
     }
     meta_object_free(&o);
     return is_absent(rc) ? 0 : rc;
@@ -264,7 +271,7 @@ static int see_repeated(void *request, const struct meta_list_entry *e,
     if (!may_be_locked) {
         return is_absent(rc) ? 0 : rc;
     }
-    return meta_ledger_note_returned(m, &v, r->id, err);
+    return meta_ledger_note_returned(m, &v, r->id, true, err);
 }
 
 static int walk_selected(struct request *r,
@@ -345,7 +352,8 @@ static int await_if_locked(struct store *store, const struct doomed *d,
     if (!stays) {
         return is_absent(rc) ? 0 : rc;
     }
-    rc = meta_ledger_note_returned(store->meta, &v, d->item.request, err);
+    rc = meta_ledger_note_returned(store->meta, &v, d->item.request,
+                                   d->is_final, err);
     if (rc != 0) {
         return rc;
     }

@@ -46,6 +46,13 @@ struct ledger_id ledger_id_of_returned(struct ledger_id version)
                  0);
 }
 
+/* The two ids are neighbours, so one page of the table answers for both. */
+struct ledger_id ledger_id_unless_cancelled(struct ledger_id returned)
+{
+    returned.bytes[LEDGER_ID_BYTES - 1] ^= 1;
+    return returned;
+}
+
 int ledger_id_compare(const void *a, const void *b)
 {
     return memcmp(a, b, LEDGER_ID_BYTES);

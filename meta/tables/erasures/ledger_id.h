@@ -22,6 +22,8 @@
  *
  * An erased version that a restore has brought back, and that a lock keeps, is
  * *returned*. It has an id of an empty bucket, its own id as the key, 0 and 0.
+ * If only the selector of an unfinished request has found it, the last bit of
+ * that id is inverted, and the fact counts unless that request is cancelled.
  *
  * Pure functions. Threads: any.
  */
@@ -47,6 +49,8 @@ struct ledger_id ledger_id_of_body(struct command_bytes key, uint64_t body);
 
 /* Stands for the fact that the @version is returned. */
 struct ledger_id ledger_id_of_returned(struct ledger_id version);
+/* Stands for the same fact as @returned, but ends with a cancellation. */
+struct ledger_id ledger_id_unless_cancelled(struct ledger_id returned);
 
 /* For qsort and bsearch, of items that begin with an id. */
 int ledger_id_compare(const void *a, const void *b);

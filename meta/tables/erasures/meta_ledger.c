@@ -52,9 +52,12 @@ int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
 }
 
 int meta_ledger_note_returned(struct meta *m, const struct meta_identity *v,
-                              uint64_t request, struct err *err)
+                              uint64_t request, bool is_final, struct err *err)
 {
-    const struct ledger_id id = ledger_id_of_returned(meta_identity_id(v));
+    const struct ledger_id returned =
+        ledger_id_of_returned(meta_identity_id(v));
+    const struct ledger_id id =
+        is_final ? returned : ledger_id_unless_cancelled(returned);
     const struct command_fact fact = {id.bytes, request, false};
 
     return PROPOSE(meta_at_key(m, v->bucket, v->key), err, LEDGER_ADD,

@@ -32,9 +32,10 @@ int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
                       uint64_t request, bool reveals, struct err *err);
 
 /* Records that @v is returned (ledger_id.h), although @request has erased it.
- * Its struct meta_object has @is_erased from then on. */
+ * Its struct meta_object has @is_erased from then on. Unless @is_final, that
+ * ends if @request is cancelled. */
 int meta_ledger_note_returned(struct meta *m, const struct meta_identity *v,
-                              uint64_t request, struct err *err);
+                              uint64_t request, bool is_final, struct err *err);
 
 /* A bucket's record of its links goes with the bucket. So the ledger gets a
  * fact if the bucket of the finished erasure @e has never had a link. */

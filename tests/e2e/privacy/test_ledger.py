@@ -383,6 +383,31 @@ def test_no_repeated_restore_ends_the_compliance_of_an_erased_version(tmp_path):
         assert refusals(s, version) == {403}
 
 
+def test_a_cancelled_erasure_gives_back_a_locked_version_that_it_never_erased(tmp_path):
+    """The version was never deleted. The history of the erasure had merely lost it."""
+    letters = [f"letter {i}" for i in range(6)]
+    with contextlib.closing(End("--partitions", "2")) as s:
+        s.bucket = {"Bucket": "forked"}
+        s.s3.create_bucket(**s.bucket, ObjectLockEnabledForBucket=True)
+        s.put("invoice", **HELD)
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+        for key in letters:
+            s.put(key, b"evidence", **HELD)
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+        s.server.stop()
+        for folder in f"{s.server.data}/meta", *glob.glob(f"{s.server.data}/drives/*/catalogue"):
+            shutil.rmtree(folder)
+        restore(s.server, tmp_path / "older")
+        assert s.cli("erase", url(s), "--recursive", "--wait", check=False).returncode == 1
+        restore(s.server, tmp_path / "newer")
+        assert {current(s, key) for key in letters} == {403}
+        for erasure in json.loads(s.cli("erase", "ls", "--json").stdout)["erasures"]:
+            s.cli("erase", "cancel", str(erasure["id"]))
+        assert {current(s, key) for key in letters} == {b"evidence"}
+        restore(s.server, tmp_path / "newer")
+        assert {current(s, key) for key in letters} == {b"evidence"}
+
+
 def test_a_restore_announces_no_erased_version_as_listed_again(ends, tmp_path):
     _, s = ends.new_bucket()
     deleted = s.put("deleted")
