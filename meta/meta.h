@@ -351,6 +351,9 @@ int meta_version_get(struct meta *m, const char *bucket, const char *key,
                      uint64_t which, bool with_content, struct meta_object *out,
                      struct err *err);
 void meta_object_free(struct meta_object *o);
+/* Takes the attributes and tags from @o if it has @is_erased. Call it before
+ * you show them to anybody outside the store. */
+void meta_object_hide_erased(struct meta_object *o);
 
 struct meta_part {
     uint32_t number;

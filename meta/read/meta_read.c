@@ -372,6 +372,16 @@ int meta_object_get(struct meta *m, const char *bucket, const char *key,
     return rc;
 }
 
+void meta_object_hide_erased(struct meta_object *o)
+{
+    if (o->is_erased) {
+        free(o->attrs);
+        free(o->tags);
+        o->attrs = o->tags = NULL;
+        o->attrs_len = o->tags_len = 0;
+    }
+}
+
 void meta_object_free(struct meta_object *o)
 {
     free(o->attrs);

@@ -303,7 +303,10 @@ static void put_metadata(struct json_writer *w, struct store *store,
                          &(struct err){{0}}) == 0 &&
         !o.is_marker && strlen(o.etag) == e->etag.len &&
         memcmp(o.etag, e->etag.p, e->etag.len) == 0) {
-        char *type = s3_attrs_get(o.attrs, o.attrs_len, "content-type");
+        char *type;
+
+        meta_object_hide_erased(&o);
+        type = s3_attrs_get(o.attrs, o.attrs_len, "content-type");
         json_write_text(w, "contentType", type != NULL ? type : NO_TYPE);
         json_write_object(w, "userMetadata");
         s3_attrs_each(o.attrs, o.attrs_len, put_attribute, w);

@@ -483,15 +483,6 @@ static bool open_sealed(struct request *r, struct meta_object *o)
     return s3_require(r, "s3:ReplicateObject", r->bucket, r->key);
 }
 
-/* A HEAD must still show the locks, which somebody may have to lift. */
-static void hide_metadata(struct meta_object *o)
-{
-    free(o->attrs);
-    free(o->tags);
-    o->attrs = o->tags = NULL;
-    o->attrs_len = o->tags_len = 0;
-}
-
 bool s3_get_open(struct request *r, int status)
 {
     struct get *g = get_new(r);
@@ -501,10 +492,9 @@ bool s3_get_open(struct request *r, int status)
         !s3_version_get(r, which, !is_head(r), &g->object)) {
         return false;
     }
-    if (g->object.is_erased) {
-        CHECK(is_head(r));
-        hide_metadata(&g->object);
-    }
+    /* A HEAD must still show the locks, which somebody may have to lift. */
+    CHECK(!g->object.is_erased || is_head(r));
+    meta_object_hide_erased(&g->object);
     if (!(s3_sse_is_replica(r) && !is_head(r)
               ? open_sealed(r, &g->object)
               : s3_sse_open(r, &g->object, &g->sealed, g->key))) {

@@ -15,6 +15,7 @@ from rig.as_minio import KEYS, Minio
 from rig.beside_minio import answers, scenes
 from rig.edge.edge_gateway import Ca
 from rig.events.receiver import Receiver
+from rig.remotes.link_ends import restore
 from rig.remotes.moving import Move
 from rig.remotes.old_store import OldStore
 from rig.s3.s3http import S3
@@ -351,6 +352,28 @@ def test_a_webhook_is_listed_and_hears_the_name_of_the_user(hooked):
         assert record["userIdentity"]["principalId"] == record["requestParameters"]["principalId"] == "ann"
         assert record["s3"]["object"]["userMetadata"] == {"content-type": "binary/octet-stream"}
     assert Admin(s, *s.root.keys)("GET", "info")["sqsARN"] == ["arn:minio:sqs::PRIMARY:webhook"]
+
+
+def test_a_webhook_hears_no_metadata_of_an_erased_version(hooked, tmp_path):
+    """A restore has brought the version back with its hold."""
+    receiver, start = hooked
+    server = start(ENABLE="on", ENDPOINT="URL/")
+    s3 = server.client()
+    s3.create_bucket(Bucket="app", ObjectLockEnabledForBucket=True)
+    assert subscribe(server, "_", "ObjectTagging") == 200
+    server.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    held = {"Bucket": "app", "Key": "ann"}
+    held["VersionId"] = s3.put_object(**held, Metadata={"person": "ann"}, ObjectLockLegalHoldStatus="ON")["VersionId"]
+    server.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
+    s3.delete_object(**held)
+    server.cli("erase", "s3://app", "--subject", "person=ann", "--wait")
+    [server.data] = [str(folder.parent) for folder in (tmp_path / "data").rglob("meta")]
+    for backup in "older", "newer":
+        restore(server, tmp_path / backup)
+    s3.put_object_tagging(**held, Tagging={"TagSet": []})
+    [(_, _, message)] = heard(receiver, 1)
+    assert message["Records"][0]["s3"]["object"]["userMetadata"] == {"content-type": "binary/octet-stream"}
 
 
 def test_a_webhook_follows_its_variables_and_gets_minios_messages(hooked):
