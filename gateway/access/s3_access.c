@@ -278,14 +278,23 @@ static bool judge_object(struct request *r, const struct s3_reading *a,
     return good;
 }
 
-/* Returns true if @r learns nothing of an erased version but its locks and what
- * a listing shows. s3_get_open sees to that for a HEAD. */
-static bool reads_nothing(const struct request *r, const char *action)
+/* Returns true if @op learns nothing of an erased version but its locks and
+ * what a listing shows. s3_get_open sees to that for a HEAD. */
+static bool reads_nothing(enum s3_op op)
 {
-    return r->op == S3_OP_HeadObject || text_starts(action, "s3:Put") ||
-           text_starts(action, "s3:Delete") ||
-           strcmp(action, "s3:GetObjectRetention") == 0 ||
-           strcmp(action, "s3:GetObjectLegalHold") == 0;
+    switch (op) {
+        case S3_OP_HeadObject:
+        case S3_OP_GetObjectRetention:
+        case S3_OP_PutObjectRetention:
+        case S3_OP_GetObjectLegalHold:
+        case S3_OP_PutObjectLegalHold:
+        case S3_OP_PutObjectTagging:
+        case S3_OP_DeleteObjectTagging:
+        case S3_OP_PutObjectAcl:
+            return true;
+        default:
+            return false;
+    }
 }
 
 bool s3_object_allowed(struct request *r, const struct s3_reading *a,
@@ -299,7 +308,7 @@ bool s3_object_allowed(struct request *r, const struct s3_reading *a,
     if (!good) {
         return refuse_read(r);
     }
-    return !o->is_erased || reads_nothing(r, a->action) ||
+    return !o->is_erased || reads_nothing(r->op) ||
            reply_refuse(r, S3_AccessDenied,
                         "this version was erased; a restore has brought it "
                         "back, and it is kept only until its lock ends");
