@@ -4,7 +4,7 @@ from model.rules import Fault, Rule, Scope, need, step, wait_for
 from model.subjects.objects import write
 from model.subjects.servers import NUMBERS, VOTERS, pick
 from rig.storage.damage import databases
-from rig.storage.lost_write import OldPage
+from rig.storage.lost_write import OldPage, rows
 
 SCOPE = Scope(excused={"lost_writes with as_minio servers=single servers=1 servers=2":
                        "Only a majority mends a copy. test_lost_write.py has the single server."})
@@ -35,7 +35,9 @@ def lose_catalogue_write(w, server, key, table):
     version = write(w, key, SIZE, server)
     server.request("HEAD", version.path)  # A read waits until this server has applied the write.
     stop_and_fold(w, server)
-    stale = [page for page in pages if page.is_stale_leaf()][:1]
+    # In another partition, the lost rows may be those of garbage, and the copies agree again once that is deleted.
+    stale = [page for page in pages if page.is_stale_leaf()
+             and rows(page.path, "SELECT 1 FROM version WHERE key = ? AND size = ?", key.encode(), SIZE)]
     for page in stale:
         w.shell.note(f"# Put back the page at offset {page.offset} of {page.path}, as it was at the stop before.")
         page.put_back()

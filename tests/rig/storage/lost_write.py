@@ -8,13 +8,18 @@ from rig.storage.damage import PAGE
 LEAVES = 10, 13  # the first byte of a page that has rows, but no children
 
 
+def rows(path, sql, *values):
+    """Queries the database at @path, whose server is stopped and whose WAL is folded."""
+    with contextlib.closing(sqlite3.connect(f"file:{path}?immutable=1", uri=True)) as db:
+        return db.execute(sql, values).fetchall()
+
+
 class OldPage:
     """The root page of a table or an index, as the database at @path has it now. The server is
     stopped and its WAL is folded, both now and when the page is put back."""
 
     def __init__(self, path, tree):
-        with contextlib.closing(sqlite3.connect(f"file:{path}?immutable=1", uri=True)) as db:
-            number, = db.execute("SELECT rootpage FROM sqlite_schema WHERE name = ?", [tree]).fetchone()
+        (number,), = rows(path, "SELECT rootpage FROM sqlite_schema WHERE name = ?", tree)
         self.path, self.offset = path, (number - 1) * PAGE
         self.content = self.present()
 
