@@ -4,6 +4,8 @@ import shutil
 import subprocess
 import urllib.parse
 
+import pytest
+
 from model.machines import PATH, Daemon, Endpoint, Server, succeeded
 from model.rules import wait_for
 from rig.ports import free_port
@@ -21,6 +23,10 @@ def find(program):
     path = shutil.which(program, path=f"{CACHE}/{program}/bin:{PATH}")
     is_midnight_commander = program == "mc" and path and os.path.exists(path + "edit")
     return None if is_midnight_commander or path and os.path.realpath(path) in TOO_OLD else path
+
+
+def find_or_skip(program):
+    return find(program) or pytest.skip(f"{program} is not installed")
 
 
 def install():

@@ -70,12 +70,8 @@ mc admin group disable s former
 """
 
 
-def program(name):
-    return peers.find(name) or pytest.skip(f"{name} is not installed")
-
-
 def sh(script, folder, **variables):
-    path = os.pathsep.join([os.path.dirname(program("mc")), os.path.dirname(os.path.abspath(GODWIT)),
+    path = os.pathsep.join([os.path.dirname(peers.find_or_skip("mc")), os.path.dirname(os.path.abspath(GODWIT)),
                             os.environ["PATH"]])
     done = subprocess.run(["sh", "-euc", script], cwd=folder, text=True, stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=1800, check=False,
@@ -97,7 +93,7 @@ def client(url, access, secret):
 
 @pytest.fixture
 def old(tmp_path):
-    with other_stores.minio(program("minio")) as store:
+    with other_stores.minio(peers.find_or_skip("minio")) as store:
         mc(INIT_JOB + BY_HAND, store.url, tmp_path)
         for bucket in BUCKETS:
             for key in "a", "a", "public/b", "gone":
@@ -183,7 +179,7 @@ def run_job(old, new, folder):
 @pytest.mark.slow
 def test_the_job_says_what_to_do_if_minio_cannot_export(new, tmp_path):
     (tmp_path / "odd.json").write_text(POLICIES["read"].replace("Action", "NotAction"))
-    with other_stores.minio(program("minio")) as old:
+    with other_stores.minio(peers.find_or_skip("minio")) as old:
         mc("mc admin policy create s odd odd.json", old.url, tmp_path)
         with pytest.raises(AssertionError, match="did not export its users.*NotAction"):
             run_job(old, new, tmp_path)

@@ -24,13 +24,9 @@ NARROW_POLICY = {"Version": "2012-10-17", "Statement": [
      "Condition": {"StringLike": {"s3:prefix": "org/site/*"}}}]}
 
 
-def program(name):
-    return peers.find(name) or pytest.skip(f"{name} is not installed")
-
-
 @pytest.fixture(scope="module")
 def minio():
-    with other_stores.minio(program("minio")) as made:
+    with other_stores.minio(peers.find_or_skip("minio")) as made:
         yield made
 
 
@@ -51,7 +47,7 @@ def narrow(store, minio, tmp_path_factory):
            "HOME": str(folder), "PATH": os.environ["PATH"]}
     for words in (f"user add m {' '.join(NARROW)}", "policy create m narrow policy",
                   "policy attach m narrow --user narrow"):
-        subprocess.run([program("mc"), "admin", *words.split()], env=env, cwd=folder, check=True)
+        subprocess.run([peers.find_or_skip("mc"), "admin", *words.split()], env=env, cwd=folder, check=True)
     add_remote(store, "narrow", minio, NARROW)
     return "narrow", "--prefix", "org/site/"
 

@@ -16,13 +16,9 @@ from rig.s3.s3http import S3
 from rig.remotes import other_stores
 
 
-def program(name):
-    return peers.find(name) or pytest.skip(f"{name} is not installed")
-
-
 @pytest.fixture(scope="module")
 def minio():
-    with other_stores.minio(program("minio")) as store:
+    with other_stores.minio(peers.find_or_skip("minio")) as store:
         yield store
 
 
@@ -45,7 +41,7 @@ def test_a_link_back_to_minio(minio, move):
 
 
 def test_a_link_back_to_a_store_that_gives_its_own_ids(make_server, tmp):
-    with other_stores.seaweedfs(program("weed")) as old:
+    with other_stores.seaweedfs(peers.find_or_skip("weed")) as old:
         cutting_over.a_link_duplicates_nothing(Move(make_server(), old.url, other_stores.KEYS, tmp), old.s3)
 
 
@@ -64,7 +60,7 @@ def test_each_user_gets_minios_answers(minio, move, tmp_path):
     def admin(*commands):
         alias = minio.url.replace("//", f"//{':'.join(other_stores.KEYS)}@")
         for command in commands:
-            subprocess.run([program("mc"), "admin", *command.split()], check=True, cwd=tmp_path,
+            subprocess.run([peers.find_or_skip("mc"), "admin", *command.split()], check=True, cwd=tmp_path,
                            env={"HOME": str(tmp_path), "MC_HOST_m": alias, "MC_UPDATE": "off", "PATH": "/usr/bin"})
 
     def import_and_compare():
