@@ -8,7 +8,6 @@ import glob
 import hashlib
 import json
 import os
-import pathlib
 import signal
 import socket
 import urllib.parse
@@ -113,10 +112,12 @@ def member(store, tmp_path, owner):
         device.kill()
 
 
-def test_an_update_that_delivers_is_kept(store, member, owner):
+def test_an_update_that_delivers_is_kept(store, member, owner, tmp_path):
     device = member("kept")
     installed = device.reports(update="none", arch=ARCH)["version"]
-    agent = pathlib.Path(EDGE).read_bytes()
+    # With sanitizers and their debugging information, the agent is larger than an update may be.
+    util.run("strip", "--strip-debug", "-o", str(tmp_path / "agent"), EDGE)
+    agent = (tmp_path / "agent").read_bytes()
     offer(store, "kept", owner.sign(agent, "9.0"), ServerSideEncryption="AES256")
     device.reports(update="trial", version="9.0")
     assert "trial 9.0" in edge(store, "ls", "--group", "kept")

@@ -267,11 +267,14 @@ def test_the_root_folder_is_not_emptied(tmp_path):
     libraries = subprocess.run(["ldd", EDGE], capture_output=True, text=True).stdout
     if "san.so" in libraries:
         pytest.skip("sanitizers need /proc")
-    for path in re.findall(r"(/\S+) \(", libraries):
+    paths = re.findall(r"(/\S+) \(", libraries)
+    for path in paths:
         os.makedirs(f"{tmp_path}{os.path.dirname(path)}", exist_ok=True)
         shutil.copy(path, f"{tmp_path}{path}")
+    # That root has no cache of the loader, which may be all that knows the folder of a library.
+    env = os.environ | {"LD_LIBRARY_PATH": ":".join(map(os.path.dirname, paths))}
     with subprocess.Popen(["chroot", tmp_path, "/edge", "run", "--data", "/data", "--recipient", AGE,
-                           "--watch", "/", "--watch-subfolders"], stderr=subprocess.PIPE, text=True) as agent:
+                           "--watch", "/", "--watch-subfolders"], stderr=subprocess.PIPE, text=True, env=env) as agent:
         last = next((line for line in agent.stderr if "own file" in line or "msg=ready" in line), "")
         agent.kill()
     assert "would upload and delete its own file /data/lock" in last
