@@ -69,9 +69,18 @@ class Slot:
         self.device = subprocess.check_output(["/usr/sbin/losetup", "--find", "--show", self.image], text=True).strip()
         self.card = None
 
+    def is_unused(self):
+        """A mount namespace that another test has made meanwhile keeps the file system alive after its unmount here."""
+        try:
+            os.close(os.open(self.device, os.O_RDONLY | os.O_EXCL))
+        except OSError:
+            return False
+        return True
+
     def change(self, card):
         if self.card:
             eventually(lambda: subprocess.run(["umount", self.path], capture_output=True).returncode == 0)
+            eventually(self.is_unused, timeout=300, what="the end of the card's file system")
             system("cp", "--sparse=always", self.image, self.image.with_name(self.card))
         self.card = card
         if card:
