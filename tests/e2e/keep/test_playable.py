@@ -195,11 +195,14 @@ def test_put_names_the_option_that_it_cannot_read(make_device, option, value):
     assert refused.returncode == 2 and option + ": must be" in refused.stderr
 
 
+# At the event "seeked", the element may still show the frame from before the seek.
 SEEK = """const [url, done] = arguments, v = document.createElement('video'), pen = document.createElement('canvas').getContext('2d');
 Object.assign(v, {muted: true, crossOrigin: 'anonymous', playbackRate: 4, src: url});
 v.onerror = () => done(v.error.message);
-v.onloadeddata = () => v.currentTime = 13.5;
-v.onseeked = () => { pen.drawImage(v, 0, 0); v.play(); };
+v.requestVideoFrameCallback(() => {
+  v.requestVideoFrameCallback(() => { pen.drawImage(v, 0, 0); v.play(); });
+  v.currentTime = 13.5;
+});
 v.onended = () => done(Math.round(pen.getImageData(1, 1, 1, 1).data[0] * 219 / 255 / 8));"""
 
 
