@@ -68,6 +68,12 @@ def test_the_build_command_of_release_0_2_makes_the_same_image(built):
     assert layers.splitlines()[0] == layers.splitlines()[1]
 
 
+def test_the_record_of_the_release_check_is_not_among_the_sources_of_an_image(built):
+    stage = images.sh("podman build --format docker --quiet --target build .").split()[-1]
+    names = images.sh(f'ls "$(podman image mount {stage})/src/tests"').split()
+    assert "release_check.py" in names and "release-check" not in names
+
+
 def test_podman_runs_the_image(docs, podman):
     podman.sh(docs.take(PAGES, "podman run"))
     podman.until("podman healthcheck run godwit")
