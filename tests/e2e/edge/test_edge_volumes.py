@@ -1,6 +1,7 @@
 """Goal: a watched file belongs to its own volume, so cards can come and go, and folders can move to another disk.
 
 Method: a real agent, and real file systems on one loop device, as cards share one slot."""
+import errno
 import os
 import pathlib
 import shutil
@@ -73,7 +74,9 @@ class Slot:
         """A mount namespace that another test has made meanwhile keeps the file system alive after its unmount here."""
         try:
             os.close(os.open(self.device, os.O_RDONLY | os.O_EXCL))
-        except OSError:
+        except OSError as error:
+            if error.errno != errno.EBUSY:
+                raise
             return False
         return True
 
