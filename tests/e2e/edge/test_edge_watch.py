@@ -265,8 +265,6 @@ def test_the_root_folder_is_not_emptied(tmp_path):
     """`--watch "$UNSET/"` asks for that. The agent runs in a root folder of its own."""
     shutil.copy(EDGE, tmp_path / "edge")
     libraries = subprocess.run(["ldd", EDGE], capture_output=True, text=True).stdout
-    if "san.so" in libraries:
-        pytest.skip("sanitizers need /proc")
     paths = re.findall(r"(/\S+) \(", libraries)
     for path in paths:
         os.makedirs(f"{tmp_path}{os.path.dirname(path)}", exist_ok=True)
