@@ -18,10 +18,11 @@
 #define PARENT_INFO "godwit session parent 1"
 #define SECRET_BYTES 30
 #define KEY_BYTES 10
-#define CLAIMS_MAX                                                \
-    (8 + 8 + 1 + 6 * 4 + 2 * META_ACCESS_KEY_MAX + SESSION_MARK + \
-     SESSION_NAME_MAX + SESSION_POLICY_MAX + META_USER_MAX +      \
-     SESSION_CONTEXT_MAX + 2 * 4 + 8 + SESSION_PERSON_ID + SESSION_GRANT_MAX)
+#define CLAIMS_MAX                                                             \
+    (8 + 8 + 1 + 6 * 4 + 2 * META_ACCESS_KEY_MAX + SESSION_MARK +              \
+     SESSION_NAME_MAX + SESSION_POLICY_MAX + META_USER_MAX +                   \
+     SESSION_CONTEXT_MAX + 2 * 4 + 8 + SESSION_PERSON_ID + SESSION_GRANT_MAX + \
+     8)
 
 _Static_assert(TEXT_BASE64_MAX(HEAD + CLAIMS_MAX + AEAD_TAG) <=
                    SESSION_TOKEN_MAX,
@@ -101,8 +102,12 @@ void session_claims_put(struct buf *out, const struct session_claims *c)
     } else if (c->role[0] != '\0') { /* older ones have none */
         put_text(out, c->role);
     }
-    if (c->context_len > 0) {
+    if (c->context_len > 0 || c->clearance != 0) {
         put_blob(out, c->context, c->context_len);
+    }
+    if (c->clearance != 0) {
+        CHECK(c->kind == SESSION_PERSON || c->role[0] != '\0');
+        put_u64(out, c->clearance);
     }
 }
 
@@ -110,7 +115,7 @@ static void take_context(struct wire_reader *r, struct session_claims *c)
 {
     const uint8_t *p = get_blob(r, sizeof c->context, &c->context_len);
 
-    if (p != NULL && c->context_len > 0) {
+    if (p != NULL && (c->context_len > 0 || r->left > 0)) {
         memcpy(c->context, p, c->context_len);
     } else {
         wire_fail(r);
@@ -163,6 +168,10 @@ int session_claims_read(const void *p, size_t len, struct session_claims *out,
     }
     if (r.left > 0) {
         take_context(&r, &c);
+    }
+    if (r.left > 0) {
+        c.clearance = get_u64(&r);
+        r.failed = r.failed || c.clearance == 0;
     }
     if (!wire_done(&r) || (c.kind == SESSION_WEB && c.role[0] == '\0') ||
         c.kind < SESSION_ASSUMED || c.kind >= SESSION_KINDS ||

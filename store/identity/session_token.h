@@ -33,6 +33,8 @@
  *    provider, person, generation (u64) and items.
  * 5. The condition keys, if there are any: a u32 length, followed by
  *    alternating names and values.
+ * 6. The clearance (u64), if there is one. Then the length of the condition
+ * keys is present even if it is 0.
  *
  * Source: RFC 5869; NIST SP 800-38D. Threads: any; no state.
  */
@@ -103,6 +105,7 @@ struct session_claims {
     uint8_t context[SESSION_CONTEXT_MAX]; /* condition keys and their values */
     size_t context_len;
     struct session_grant grant; /* of SESSION_PERSON */
+    uint64_t clearance;         /* sign_out.h; 0 if there is none */
 };
 
 /* The temporary access key and secret key of a session. The caller wipes

@@ -66,7 +66,7 @@ int sign_out_person_command(const struct store *store,
 {
     const uint64_t now_ms = clock_real_ms();
     const uint64_t lead_ms = provider_is_directory(p) ? 0 : WEB_TOKEN_SKEW_MS;
-    struct sign_out_made now = {.time_ms = now_ms};
+    struct sign_out_made now = {.time_ms = 0};
     struct record_row row;
     int rc;
 
@@ -74,10 +74,11 @@ int sign_out_person_command(const struct store *store,
     rc = read_person(store, now.hash, false, &row, err);
     if (rc == 0) {
         const struct sign_out last = sign_out_in(&row);
+        now.time_ms = larger_u64(now_ms, last.time_ms + 1);
         /* A second sign-out revives no token that the first has ended. */
         now.least_lead_ms =
-            larger_u64(now_ms, last.time_ms + last.lead_ms) - now_ms;
-        record_row_set_u64(&row, SIGNED_OUT, now_ms);
+            larger_u64(now.time_ms, last.time_ms + last.lead_ms) - now.time_ms;
+        record_row_set_u64(&row, SIGNED_OUT, now.time_ms);
         record_row_set_u64(&row, LEAD, larger_u64(lead_ms, now.least_lead_ms));
         record_row_set_u64(&row, PERSON_UNTIL, now_ms + PERSON_KEPT_MS);
         rc = record_row_command(&row, now_ms, out, err);
@@ -103,13 +104,37 @@ static int read_sign_out(const struct store *store, const char *hash,
     return rc;
 }
 
-static int check_person(const struct store *store, const char *hash,
-                        uint64_t made_ms, struct err *err)
+static uint64_t clearance_after(const struct store *store,
+                                const struct sign_out *last)
 {
+    return meta_format(store->meta) >= SIGN_OUT_CLEARANCE_FORMAT
+               ? last->time_ms + 1
+               : 0;
+}
+
+int sign_out_clearance(const struct store *store, const struct record_row *p,
+                       const char *login, uint64_t *out, struct err *err)
+{
+    char hash[RECORD_ROW_HASH + 1];
+    struct sign_out last = {.time_ms = 0};
+    int rc;
+
+    record_row_hash(p->stored.name, login, hash);
+    rc = read_sign_out(store, hash, &last, err);
+    if (rc == 0) {
+        *out = clearance_after(store, &last);
+    }
+    return rc;
+}
+
+static int check_person(const struct store *store, const char *hash,
+                        const struct session_claims *c, struct err *err)
+{
+    const uint64_t clearance = c->clearance != 0 ? c->clearance : c->made_ms;
     struct sign_out last = {.time_ms = 0};
     int rc = read_sign_out(store, hash, &last, err);
 
-    if (last.time_ms == 0 || made_ms > last.time_ms) {
+    if (last.time_ms == 0 || clearance > last.time_ms) {
         return rc;
     }
     return err_set(err, ERR_NOT_FOUND, REFUSAL);
@@ -251,7 +276,7 @@ static int check_undated(const struct sign_out *last, struct err *err)
 }
 
 int sign_out_check_token(struct store *store, const struct record_row *p,
-                         const struct web_token *t, struct err *err)
+                         struct web_token *t, struct err *err)
 {
     const uint64_t issued_ms = web_token_issued_ms(t);
     char hash[RECORD_ROW_HASH + 1];
@@ -262,6 +287,7 @@ int sign_out_check_token(struct store *store, const struct record_row *p,
     note_lead(store, p, issued_ms);
     record_row_hash(p->stored.name, t->subject, hash);
     rc = read_sign_out(store, hash, &last, err);
+    t->clearance = clearance_after(store, &last);
     if (rc != 0 || last.time_ms == 0) {
         return rc;
     }
@@ -388,7 +414,7 @@ int sign_out_check(const struct store *store, const struct session *s,
         rc = err_set(err, ERR_NOT_FOUND, "the session was ended");
     }
     if (rc == 0 && hash_person(s, hash)) {
-        rc = check_person(store, hash, s->claims.made_ms, err);
+        rc = check_person(store, hash, &s->claims, err);
     }
     record_row_free(&list);
     if (rc != 0) {

@@ -7,7 +7,14 @@
  * ensures that nothing is added to a row once its hour has passed.
  *
  * A row /provider:signed-out:HASH ends all sessions that one person got from an
- * identity provider up to some time, and the provider's tokens from before it.
+ * identity provider before it, and the provider's tokens from before it.
+ *
+ * Clocks cannot show which came first, because they differ between servers, and
+ * a sign-out is dated before it is in force. So a session carries a
+ * *clearance*, which is one more than the time of the sign-out that its sign-in
+ * has seen. Each sign-out of a person has a greater time than the last, and
+ * ends the sessions whose clearance does not exceed it. A session from before
+ * SIGN_OUT_CLEARANCE_FORMAT has none, and its own time counts instead.
  *
  * A token is dated by the provider's clock, so that row also records the most
  * by which that clock can have been ahead, which is called its *lead*. Rows of
@@ -41,7 +48,8 @@ struct web_token;
 
 #define SIGN_OUT_ROWS PROVIDER_ROWS "ended:"
 #define SIGN_OUT_PERSON_ROWS PROVIDER_ROWS "signed-out:"
-#define SIGN_OUT_PERSON_FORMAT 12 /* older servers would ignore such a row */
+#define SIGN_OUT_PERSON_FORMAT 12    /* older servers would ignore such a row */
+#define SIGN_OUT_CLEARANCE_FORMAT 14 /* they would refuse such a session */
 
 /* Appends to @out the catalogue command that ends the session @s, by adding the
  * session to a row that lists ended sessions. The function first reads that
@@ -84,8 +92,12 @@ int sign_out_shorten(struct store *store, const struct record_row *p,
 /* Returns ERR_NOT_FOUND if the verified token @t of the provider @p was issued
  * before its subject was signed out, or if it has no date and that sign-out is
  * less than a day old. It waits for the catalogue only if it has a greater lead
- * to record. */
+ * to record. It sets the clearance of @t. */
 int sign_out_check_token(struct store *store, const struct record_row *p,
-                         const struct web_token *t, struct err *err);
+                         struct web_token *t, struct err *err);
+/* Gets the clearance of a session that the person @login of the directory @p
+ * begins now. */
+int sign_out_clearance(const struct store *store, const struct record_row *p,
+                       const char *login, uint64_t *out, struct err *err);
 
 #endif

@@ -55,7 +55,8 @@ struct web_token {
      * value array are allocated, and web_token_free frees them. */
     struct iam_key keys[WEB_KEYS_MAX];
     size_t key_count;
-    size_t tag_count; /* number of session tags in the token */
+    size_t tag_count;   /* number of session tags in the token */
+    uint64_t clearance; /* set by sign_out_check_token */
 };
 
 /* Returns @url without its scheme, if it has one. ARNs and conditions use this

@@ -214,6 +214,7 @@ static void begin_claims(const struct request *r, const struct sts_form *f,
         .expires_ms = r->time_ms + f->duration_s * 1000,
         .kind = kind,
         .policy_len = f->policy_len,
+        .clearance = r->web != NULL ? r->web->clearance : 0,
     };
     strcpy(c->name, f->name);
     strcpy(c->policy, f->policy);

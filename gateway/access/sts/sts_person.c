@@ -18,6 +18,7 @@
 #include "store/identity/issuer.h"
 #include "store/identity/person.h"
 #include "store/identity/person_keys.h"
+#include "store/identity/sign_out.h"
 #include "store/identity/web_token.h"
 
 /* Replies unless @rc is 0, and returns true if it is. */
@@ -240,6 +241,9 @@ static bool admit(struct request *r, const struct sts_form *f,
     good =
         answer(r, directory_fit(p, who, &grant, &err), &err) &&
         sts_web_keep(r, &context, c) &&
+        answer(r,
+               sign_out_clearance(r->store, p, who->name, &c->clearance, &err),
+               &err) &&
         take_person(r, p, who->dn, who->name, &grant, 0, c) &&
         answer(r, person_record(r->store, p, who->dn, f->login, c, &err), &err);
     buf_free(&context);

@@ -437,3 +437,24 @@ def test_a_sign_out_refuses_tokens_without_a_date_for_a_day(make_server, provide
     assert "without the claim iat" in refusal(sign_in("leaver"))[1]
     clock.set(25 * 3600)
     assert sign_in("leaver").status == 200
+
+
+def test_a_sign_out_ends_the_sessions_before_it_whatever_their_times_are(make_server, provider, tmp_path):
+    """A session is dated later if another server's clock is ahead, or if it began while the sign-out was being recorded."""
+    clock = WallClock(tmp_path)
+    store = with_photos(make_server(env=clock.env()))
+    store.cli("provider", "add", "corp", "--oidc", provider.url, "--client-id", "godwit", *PATIENT)
+    rule(store, "groups=readers", "readonly")
+    raw, sessions = store.raw(), []
+    for behind_s in 30, 60:
+        clock.set(0)
+        sessions.append(Session(raw, eventually(lambda: admitted(raw, provider))))
+        assert [session.request("GET", "/photos/x").status for session in sessions] == [403] * (len(sessions) - 1) + [200]
+        clock.set(-behind_s)
+        store.cli("provider", "sign-out", "corp", "--user", "leaver")
+        assert {session.request("GET", "/photos/x").status for session in sessions} == {403}
+
+
+def admitted(raw, provider):
+    reply = by_token(raw, provider.token(sub="leaver", groups=["readers"]))
+    return reply if reply.status == 200 else None

@@ -220,6 +220,28 @@ static void a_role_stands_behind_or_not_at_all(void **state)
     buf_free(&b);
 }
 
+static void a_clearance_needs_no_condition_keys(void **state)
+{
+    struct session_claims c = claims(5), got;
+    struct buf b = {0};
+
+    (void)state;
+    strcpy(c.role, "alice/role:reader");
+    c.clearance = 1;
+    for (c.context_len = 0; c.context_len < 2; c.context_len++) {
+        session_claims_put(&b, &c);
+        assert_int_equal(session_claims_read(b.data, b.len, &got, NULL), 0);
+        assert_memory_equal(&got, &c, sizeof c);
+        assert_int_equal(session_claims_read(b.data, b.len - 8, &got, NULL),
+                         c.context_len > 0 ? 0 : ERR_BAD_INPUT);
+        memset(b.data + b.len - 8, 0, 8);
+        assert_int_equal(session_claims_read(b.data, b.len, &got, NULL),
+                         ERR_BAD_INPUT);
+        buf_clear(&b);
+    }
+    buf_free(&b);
+}
+
 static void keys_follow_from_root_and_id(void **state)
 {
     static const char info[] = "godwit session secret 1";
@@ -265,6 +287,7 @@ int main(void)
         cmocka_unit_test(no_other_token_opens),
         cmocka_unit_test(claims_have_one_form),
         cmocka_unit_test(a_role_stands_behind_or_not_at_all),
+        cmocka_unit_test(a_clearance_needs_no_condition_keys),
         cmocka_unit_test(keys_follow_from_root_and_id),
         cmocka_unit_test(marks_are_of_secret_and_session),
     };
