@@ -273,7 +273,7 @@ static bool find_version(struct meta_db *db, uint64_t bucket, const char *key,
 int meta_read_erased(struct meta_db *db, const char *key, uint64_t version,
                      uint64_t modified_ms, bool *out, struct err *err)
 {
-    struct ledger_id id, pending;
+    struct ledger_id id, first, last;
     struct query q;
 
     CHECK(db->bucket.name[0] != '\0');
@@ -283,15 +283,17 @@ int meta_read_erased(struct meta_db *db, const char *key, uint64_t version,
     }
     id = ledger_id_of_returned(ledger_id_of_version(
         bytes_of(db->bucket.name), bytes_of(key), version, modified_ms));
-    pending = ledger_id_unless_cancelled(id);
-    q = sql_open(db, err,
-                 SQL("SELECT 1 FROM ledger WHERE id = ?1 UNION ALL"
-                     " SELECT 1 FROM ledger WHERE id = ?2 AND NOT EXISTS"
-                     " (SELECT 1 FROM erasure WHERE erasure.id = ledger.request"
-                     " AND state = ?3)",
-                     BLOB_OF(id.bytes, sizeof id.bytes),
-                     BLOB_OF(pending.bytes, sizeof pending.bytes),
-                     U64(META_ERASE_CANCELLED)));
+    first = ledger_id_with_tail(id, 0);
+    last = ledger_id_with_tail(id, 0xff);
+    q = sql_open(
+        db, err,
+        SQL("SELECT 1 FROM ledger WHERE id BETWEEN ?1 AND ?2"
+            " AND (id = ?3 OR NOT EXISTS"
+            " (SELECT 1 FROM erasure WHERE erasure.id = ledger.request"
+            " AND state = ?4))",
+            BLOB_OF(first.bytes, sizeof first.bytes),
+            BLOB_OF(last.bytes, sizeof last.bytes),
+            BLOB_OF(id.bytes, sizeof id.bytes), U64(META_ERASE_CANCELLED)));
     *out = query_next(&q);
     return query_close(&q);
 }

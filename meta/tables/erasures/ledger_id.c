@@ -46,11 +46,21 @@ struct ledger_id ledger_id_of_returned(struct ledger_id version)
                  0);
 }
 
-/* The two ids are neighbours, so one page of the table answers for both. */
-struct ledger_id ledger_id_unless_cancelled(struct ledger_id returned)
+struct ledger_id ledger_id_unless_cancelled(struct ledger_id returned,
+                                            uint64_t request)
 {
-    returned.bytes[LEDGER_ID_BYTES - 1] ^= 1;
-    return returned;
+    struct ledger_id id =
+        id_of(bytes_of(""), bytes_at(returned.bytes, sizeof returned.bytes),
+              request, 0);
+
+    memcpy(id.bytes, returned.bytes, LEDGER_ID_BYTES - LEDGER_ID_TAIL);
+    return id;
+}
+
+struct ledger_id ledger_id_with_tail(struct ledger_id id, uint8_t byte)
+{
+    memset(id.bytes + LEDGER_ID_BYTES - LEDGER_ID_TAIL, byte, LEDGER_ID_TAIL);
+    return id;
 }
 
 int ledger_id_compare(const void *a, const void *b)

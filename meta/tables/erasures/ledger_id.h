@@ -22,8 +22,10 @@
  *
  * An erased version that a restore has brought back, and that a lock keeps, is
  * *returned*. It has an id of an empty bucket, its own id as the key, 0 and 0.
- * If only the selector of an unfinished request has found it, the last bit of
- * that id is inverted, and the fact counts unless that request is cancelled.
+ * If only the selectors of unfinished requests have found it, each of them has
+ * a fact that counts unless the request is cancelled. Its id is the same,
+ * except for the last LEDGER_ID_TAIL bytes. Those are from the id of an empty
+ * bucket, the returned version's id as the key, the request's number and 0.
  *
  * Pure functions. Threads: any.
  */
@@ -33,6 +35,7 @@
 #include "meta/command/field.h"
 
 #define LEDGER_ID_BYTES 16
+#define LEDGER_ID_TAIL 4
 #define LISTED_STEP_MS 1000 /* of the times in an S3 listing */
 
 struct ledger_id {
@@ -49,8 +52,12 @@ struct ledger_id ledger_id_of_body(struct command_bytes key, uint64_t body);
 
 /* Stands for the fact that the @version is returned. */
 struct ledger_id ledger_id_of_returned(struct ledger_id version);
-/* Stands for the same fact as @returned, but ends with a cancellation. */
-struct ledger_id ledger_id_unless_cancelled(struct ledger_id returned);
+/* Stands for the same fact as @returned, but ends if @request is cancelled. */
+struct ledger_id ledger_id_unless_cancelled(struct ledger_id returned,
+                                            uint64_t request);
+/* Returns @id with each byte of its tail set to @byte. With 0 and 0xff, that
+ * gives the bounds of all facts about one returned version. */
+struct ledger_id ledger_id_with_tail(struct ledger_id id, uint8_t byte);
 
 /* For qsort and bsearch, of items that begin with an id. */
 int ledger_id_compare(const void *a, const void *b);

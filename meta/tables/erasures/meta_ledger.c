@@ -57,7 +57,7 @@ int meta_ledger_note_returned(struct meta *m, const struct meta_identity *v,
     const struct ledger_id returned =
         ledger_id_of_returned(meta_identity_id(v));
     const struct ledger_id id =
-        is_final ? returned : ledger_id_unless_cancelled(returned);
+        is_final ? returned : ledger_id_unless_cancelled(returned, request);
     const struct command_fact fact = {id.bytes, request, false};
 
     return PROPOSE(meta_at_key(m, v->bucket, v->key), err, LEDGER_ADD,

@@ -33,7 +33,7 @@ int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
 
 /* Records that @v is returned (ledger_id.h), although @request has erased it.
  * Its struct meta_object has @is_erased from then on. Unless @is_final, that
- * ends if @request is cancelled. */
+ * ends once every request that has recorded it is cancelled. */
 int meta_ledger_note_returned(struct meta *m, const struct meta_identity *v,
                               uint64_t request, bool is_final, struct err *err);
 

@@ -408,6 +408,27 @@ def test_a_cancelled_erasure_gives_back_a_locked_version_that_it_never_erased(tm
         assert {current(s, key) for key in letters} == {b"evidence"}
 
 
+@pytest.mark.parametrize("cancelled", [0, 1])
+def test_a_returned_version_stays_unreadable_until_each_erasure_of_it_is_cancelled(ends, tmp_path, cancelled):
+    s, _ = ends.new_bucket()
+    s.put("ann/invoice", **ANN, **HELD)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    letter = s.put("ann/letter", b"secret", **ANN, **HELD)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    s.s3.put_object_legal_hold(**letter, LegalHold={"Status": "OFF"})
+    s.s3.delete_object(**letter)
+    blocked = []
+    for selector in (url(s, "ann/"), "--recursive"), (url(s), *OF_ANN):
+        assert s.cli("erase", *selector, "--wait", check=False).returncode == 1
+        blocked.append(str(newest_erasure(s)["id"]))
+    restore(s.server, tmp_path / "older")
+    restore(s.server, tmp_path / "newer")
+    s.cli("erase", "cancel", blocked.pop(cancelled))
+    assert current(s, "ann/letter") == 403
+    s.cli("erase", "cancel", blocked.pop())
+    assert s.s3.head_object(**letter)["Metadata"] == ANN["Metadata"]
+
+
 def test_a_restore_announces_no_erased_version_as_listed_again(ends, tmp_path):
     _, s = ends.new_bucket()
     deleted = s.put("deleted")
