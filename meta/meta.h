@@ -429,8 +429,9 @@ struct meta_list_query {
     uint64_t after_version;
     /* The page size, from 1 to 1000. Both keys and common prefixes count. */
     size_t max;
-    /* Not for uploads. It is meant for listings that show metadata to a client,
-     * so a version with @is_erased then has neither tags nor attributes. */
+    /* Not for uploads. It is meant for listings whose metadata leaves the
+     * store, so a version with @is_erased then has neither tags nor attributes.
+     */
     bool with_tags;
 };
 

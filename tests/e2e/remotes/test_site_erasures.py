@@ -4,7 +4,8 @@ Method: two sites, whose clocks differ. The job `sites` is paused, so only the j
 """
 import pytest
 
-from rig.remotes.site_group import Site, settle
+from rig.remotes.link_ends import restore
+from rig.remotes.site_group import Site, settle, wait_until_synced
 from rig.util import eventually
 from rig.wall_clock import WallClock
 
@@ -44,6 +45,35 @@ def test_a_join_erases_what_was_written_before_an_erasure(make_server, tmp, ahea
     b.cli("job", "pause", "sites")
     assert b.join(a).stderr == b""
     assert (keys(b, "shared"), keys(b, "namesake")) == (["ann/later", "bob/brought"], ["ann/own"])
+    for site in a, b:
+        site.line.close()
+
+
+def test_a_join_sends_no_metadata_of_an_erased_version_that_a_lock_keeps(make_server, tmp_path, monkeypatch):
+    a, b = Site(make_server()), Site(make_server())
+    a.s3.create_bucket(Bucket="shared", ObjectLockEnabledForBucket=True)
+    a.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    ann = {"Bucket": "shared", "Key": "ann"}
+    ann["VersionId"] = a.s3.put_object(**ann, Metadata={"illness": "measles"}, ObjectLockLegalHoldStatus="ON")["VersionId"]
+    a.s3.put_object(Bucket="shared", Key="bob", Metadata={"colour": "magenta"})
+    a.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    a.s3.put_object_legal_hold(**ann, LegalHold={"Status": "OFF"})
+    a.s3.delete_object(**ann)
+    a.cli("erase", "s3://shared/ann", "--recursive", "--wait")
+    for backup in "older", "newer":
+        restore(a.server, tmp_path / backup)
+    b.join(a)
+    eventually(lambda: b.server.raw().get("shared", "bob").status == 200, timeout=120)
+    b.s3.put_object(Bucket="shared", Key="carl")
+    b.cli("erase", "s3://shared/carl", "--wait")
+    wait_until_synced(a, b)
+    leave(a, b)
+
+    sent = []
+    monkeypatch.setattr(b.line, "is_cut", lambda data, *_: sent.append(data))
+    a.join(b)
+    assert keys(a, "shared") == ["ann", "bob"]
+    assert b"magenta" in b"".join(sent) and b"measles" not in b"".join(sent)
     for site in a, b:
         site.line.close()
 
