@@ -462,6 +462,7 @@ struct meta_list_entry {
      * same key. */
     uint64_t order;
     bool is_marker, is_latest, is_replica;
+    bool is_erased; /* as in struct meta_object; only with @with_tags */
 };
 
 struct meta_list {

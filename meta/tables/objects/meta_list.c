@@ -137,11 +137,10 @@ static int object_entry(struct walk *w, struct meta_list_entry *e, struct err *)
 int meta_list_hide_erased(struct meta_db *db, uint64_t version,
                           struct meta_list_entry *e, struct err *err)
 {
-    bool is_erased = false;
-    int rc =
-        meta_read_erased(db, e->name, version, e->modified_ms, &is_erased, err);
+    int rc = meta_read_erased(db, e->name, version, e->modified_ms,
+                              &e->is_erased, err);
 
-    if (is_erased) {
+    if (e->is_erased) {
         free(e->attrs);
         free(e->tags);
         e->attrs = e->tags = NULL;

@@ -169,6 +169,7 @@ static int compare_pairs(struct link_comparison *c, const char *key,
         }
         rc = link_examine(c, p, err);
     }
+    link_pairs_part_erased(p);
     return rc == 0 ? link_erase_left(c, p, err) : rc;
 }
 
@@ -246,6 +247,7 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
 
     /* The first page is read before *@after is replaced. */
     l.here.query.after = *after != NULL ? *after : "";
+    l.here.query.with_tags = true; /* to learn which versions are erased */
     l.here.before_page = go_on;
     l.here.arg = &l;
     l.omits = c->erasure_count > 0 && link_unlisted_is_possible(&l.search);

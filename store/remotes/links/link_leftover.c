@@ -53,6 +53,7 @@ static int find_in_receipts(const struct link_search *s,
     return rc;
 }
 
+/* An erased version that only its lock keeps here justifies no replica. */
 static int is_here(const struct link_search *s, const struct meta_identity *id,
                    bool *is, struct err *err)
 {
@@ -60,7 +61,7 @@ static int is_here(const struct link_search *s, const struct meta_identity *id,
     int rc = meta_version_get(s->store->meta, s->bucket, id->key, id->version,
                               false, &o, err);
 
-    *is = rc == 0 &&
+    *is = rc == 0 && !o.is_erased &&
           o.modified_ms / LISTED_STEP_MS == id->modified_ms / LISTED_STEP_MS;
     meta_object_free(&o);
     return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;

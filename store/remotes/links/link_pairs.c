@@ -36,6 +36,16 @@ void link_pairs_join(struct link_pairs *p, size_t here, size_t there)
     p->taken[there] = true;
 }
 
+void link_pairs_part_erased(struct link_pairs *p)
+{
+    for (size_t i = 0; p->replica != NULL && i < p->here.count; i++) {
+        if (p->here.entries[i].is_erased && p->replica[i] != NULL) {
+            p->taken[p->replica[i] - p->there.items] = false;
+            p->replica[i] = NULL;
+        }
+    }
+}
+
 bool link_same_content(const struct meta_list_entry *e, uint64_t size,
                        const char *etag)
 {

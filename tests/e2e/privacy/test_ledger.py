@@ -342,6 +342,32 @@ def test_an_erased_version_that_returns_with_its_lock_is_kept_but_not_read(ends,
     eventually(lambda: s.keys() == ["bob"], timeout=120)
 
 
+@pytest.mark.parametrize("remote", ["godwit", "plain"])
+def test_an_erased_version_that_returns_with_its_lock_keeps_no_replica(ends, tmp_path, remote):
+    s, other = ends.new_bucket()
+    s.link(remote)
+    s.cli("job", "pause", "link_checks")  # A check would delete the replica before the version returns.
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    held = s.put("ann", **ANN, **HELD)
+    s.put("bob", **HELD)
+    s.drain()
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    s.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
+    s.s3.delete_object(**held)
+    s.drain()
+    s.erase(url(s), *OF_ANN)
+    number = newest_erasure(s)["id"]
+    restore(s.server, tmp_path / "older")
+    restore(s.server, tmp_path / "newer")
+    s.drain()
+    before = other.keys()
+    s.cli("job", "resume", "link_checks")
+    s.cli("link", "check", held["Bucket"])
+    assert before == ["ann", "bob"]
+    assert (s.keys(), other.keys()) == (["ann", "bob"], ["bob"])
+    assert receipt(s, number)["replicas"] == "confirmed"
+
+
 def test_a_catalogue_that_was_read_in_part_lets_no_erased_version_be_read(ends, tmp_path):
     _, s = ends.new_bucket()
     held = s.put("ann", **HELD)
