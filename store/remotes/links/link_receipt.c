@@ -337,6 +337,26 @@ static bool may_hide_replicas(const struct inquiry *q, const struct site *s)
             link_unlisted_above(&search, q->e->key));
 }
 
+/* Judges a site that is owed nothing, and has no backlog. A rule covers only
+ * what it has found here, and waits for no lock. So its erasure needs a search
+ * only if the queue may have missed a replica. */
+static enum verdict judge_replicas(const struct inquiry *q, struct site *s,
+                                   bool restored)
+{
+    const struct link_search where = search_of(q, s);
+    bool by_rule = q->e->selector == META_ERASE_POLICY;
+    enum link_unlisted_risk risk =
+        by_rule ? link_unlisted_of_rule(&where, q->e) : UNLISTED_NEVER;
+    bool is_exact =
+        by_rule && risk == UNLISTED_NEVER && !restored && !s->restored;
+    enum verdict verdict = is_exact ? CONFIRMED : search(q, s);
+
+    return verdict == CONFIRMED &&
+                   (risk == UNLISTED_NOW || may_hide_replicas(q, s))
+               ? UNKNOWN
+               : verdict;
+}
+
 /* The order matters: a version leaves the other site's backlog only when it is
  * here, or when this site owes its erasure. A bucket's erasures are confirmed
  * together. A restore may have lost what was owed. */
@@ -344,8 +364,6 @@ static int judge_sites(struct inquiry *q, struct err *err)
 {
     const struct meta_erase *e = q->e;
     bool restored = e->created_ms < meta_point_now(q->store->meta, 0).era;
-    /* A rule covers only what it has found here, and waits for no lock. */
-    bool is_exact = e->selector == META_ERASE_POLICY;
     bool owes = false, left = false;
     int rc = 0;
 
@@ -363,11 +381,8 @@ static int judge_sites(struct inquiry *q, struct err *err)
         if (owes || left) {
             s->verdict = worse(s->verdict, owes ? PENDING : INCOMPLETE);
         }
-        if (s->verdict == CONFIRMED && (!is_exact || restored || s->restored)) {
-            s->verdict = search(q, s);
-        }
-        if (s->verdict == CONFIRMED && may_hide_replicas(q, s)) {
-            s->verdict = UNKNOWN;
+        if (s->verdict == CONFIRMED) {
+            s->verdict = judge_replicas(q, s, restored);
         }
     }
     return rc;

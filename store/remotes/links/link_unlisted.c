@@ -3,16 +3,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/objects/version_name.h"
 #include "meta/tables/replication/meta_folder.h"
 #include "store/keys/remote.h"
 #include "store/remotes/links/link_leftover.h"
 #include "store/store.h"
+
+#define ASK_ALL_MS 20000 /* for the folders of one receipt */
 
 /* ---- the decisions ---- */
 
@@ -95,18 +100,77 @@ static bool may_have_version(const struct link_search *s, const char *key)
     return may;
 }
 
-/* An object counts even if its folder is not noted, because earlier releases
- * have noted nothing. */
-bool link_unlisted_above(const struct link_search *s, const char *prefix)
+/* Asks about the folders of @key that the key @cleared does not lie in. An
+ * object counts even if its folder is not noted, because earlier releases have
+ * noted nothing. */
+static bool may_be_hidden(const struct link_search *s, const char *key,
+                          const char *cleared)
 {
     bool may = false;
 
-    for (size_t len = 1; len < strlen(prefix) && !may; len++) {
-        if (prefix[len] == '/' && prefix[len - 1] != '/') {
-            char *above = mem_strndup(prefix, len);
+    for (size_t len = 1; len < strlen(key) && !may; len++) {
+        if (key[len] == '/' && key[len - 1] != '/' &&
+            strncmp(key, cleared, len + 1) != 0) {
+            char *above = mem_strndup(key, len);
             may = may_have_version(s, above);
             free(above);
         }
     }
     return may;
+}
+
+bool link_unlisted_above(const struct link_search *s, const char *prefix)
+{
+    return may_be_hidden(s, prefix, "");
+}
+
+/* ---- the erasure by a rule ---- */
+
+static bool depends_on_listing(const struct meta_erased *v)
+{
+    return version_name_is_hashed(v->version) && strchr(v->key, '/') != NULL;
+}
+
+static bool may_hide_any(const struct link_search *s,
+                         const struct meta_erased *list, size_t count)
+{
+    const uint64_t end_ms = clock_mono_ms() + ASK_ALL_MS;
+    const char *cleared = "";
+
+    for (size_t i = 0; i < count; i++) {
+        if (!depends_on_listing(&list[i])) {
+            continue;
+        }
+        if (clock_mono_ms() >= end_ms ||
+            may_be_hidden(s, list[i].key, cleared)) {
+            return true;
+        }
+        cleared = list[i].key;
+    }
+    return false;
+}
+
+enum link_unlisted_risk link_unlisted_of_rule(const struct link_search *s,
+                                              const struct meta_erase *e)
+{
+    enum link_unlisted_risk risk = UNLISTED_NEVER;
+    struct meta_erased *list = NULL;
+    struct err err = {{0}};
+    size_t count = 0;
+    bool depends = false;
+
+    CHECK(e->selector == META_ERASE_POLICY);
+    if (meta_erased_list(s->store->meta, e->id, &list, &count, &err) != 0) {
+        return UNLISTED_NOW;
+    }
+    for (size_t i = 0; i < count && !depends; i++) {
+        depends = depends_on_listing(&list[i]);
+    }
+    if (depends && link_unlisted_is_possible(s)) {
+        bool is_cut = count < e->versions;
+        risk = is_cut || may_hide_any(s, list, count) ? UNLISTED_NOW
+                                                      : UNLISTED_BEFORE;
+    }
+    meta_erased_free(list, count);
+    return risk;
 }

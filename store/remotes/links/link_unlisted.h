@@ -31,10 +31,10 @@ int link_unlisted_prepare(struct store *store, struct meta *one,
                           const char *bucket, const char *remote,
                           const char *remote_bucket, struct err *err);
 
-/* The next three functions return true after a failure. The caller must have
- * read every partition of the catalogue since the requests ended. */
+/* The next four functions assume the worst after a failure. The caller must
+ * have read every partition of the catalogue since the requests ended. */
 
-/* Returns true if the remote's listings can omit keys. Otherwise the other two
+/* Returns true if the remote's listings can omit keys. Otherwise the next two
  * do not apply. */
 bool link_unlisted_is_possible(const struct link_search *s);
 /* Returns true if the listed @key may hide a replica that a request covers. */
@@ -42,6 +42,19 @@ bool link_unlisted_below(const struct link_search *s, const char *key);
 /* Returns true if an object above @prefix may hide replicas from a listing of
  * that prefix. */
 bool link_unlisted_above(const struct link_search *s, const char *prefix);
+
+/* A rule covers only what it has found here, and the link's queue removes those
+ * replicas by their ids. But of a foreign id only a hash is left, so the queue
+ * had to find that id in a listing. */
+enum link_unlisted_risk {
+    UNLISTED_NEVER,  /* no removal depended on a listing that can omit keys */
+    UNLISTED_BEFORE, /* one did, but no object hides its key now */
+    UNLISTED_NOW     /* an object may hide such a key */
+};
+/* Says whether the queue may have missed a replica that the rule's erasure @e
+ * covers. */
+enum link_unlisted_risk link_unlisted_of_rule(const struct link_search *s,
+                                              const struct meta_erase *e);
 
 /* Returns true if @e may cover a version whose key lies below @key. It is a
  * pure function. */

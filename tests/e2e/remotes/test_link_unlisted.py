@@ -3,6 +3,7 @@ still confirms ordinary ones.
 
 Method: a store is linked to the real MinIO, which lists no key below that of another object.
 """
+import contextlib
 import json
 import os
 import subprocess
@@ -10,8 +11,10 @@ import subprocess
 import pytest
 
 from model import peers
+from rig.jobs import run_job
 from rig.remotes import other_stores
 from rig.remotes.link_ends import End
+from rig.remotes.moving import Move
 from rig.util import eventually
 
 ANN = {"Metadata": {"person": "ann"}}
@@ -136,6 +139,40 @@ def test_an_erasure_that_is_discarded_with_its_link_is_remembered(here, minio):
         here.cli("link", "rm", here.bucket["Bucket"])
     here.link("minio")
     assert settled(here, erase(here, "", "--subject", "person=ann")) == "unknown" and serves(minio, left)
+
+
+@pytest.mark.parametrize("is_hidden", [True, False], ids=["hidden", "listed"])
+def test_the_receipt_of_a_rule_allows_for_hidden_replicas_of_migrated_versions(minio, tmp_path, is_hidden):
+    """Their ids are MinIO's, so the link can remove them only if MinIO lists them."""
+    with contextlib.closing(End()) as here:
+        name = f"moved-{is_hidden}".lower()
+        here.bucket = {"Bucket": name}
+        minio.s3.create_bucket(**here.bucket)
+        minio.s3.put_bucket_versioning(**here.bucket, VersioningConfiguration={"Status": "Enabled"})
+        old = {**here.bucket, "Key": "a/b"}
+        old["VersionId"], _ = (minio.s3.put_object(**old, Body=b"x")["VersionId"] for _ in range(2))
+        move = Move(here.server, minio.url, other_stores.KEYS, tmp_path, name)
+        move.look()
+        move.fetch()
+        move("cutover", "--frozen")
+        move.prove()
+        move("end")
+        here.link("old")
+        above = here.put("a") if is_hidden else None
+        here.drain()
+        (tmp_path / "policy").write_text(json.dumps({"version": 1, "bucket": name, "rules": [
+            {"name": "short", "prefix": "a/", "retention": {"maximum": "1s", "at_end": "erase"}}]}))
+        here.cli("policy", "apply", str(tmp_path / "policy"))
+        eventually(lambda: run_job(here.server, "lifecycle") or "a/b" not in here.keys(), timeout=120)
+        eventually(lambda: all(here.cli("receipt", "get", str(erasure["id"]), check=False).stdout for erasure in here.erasures()), timeout=120)
+        receipts = [here.receipt(erasure["id"]) for erasure in here.erasures()]
+
+        if is_hidden:
+            assert "unknown" in [settled(here, receipt) for receipt in receipts] and serves(minio, old)
+            here.s3.delete_object(**above)
+            minio.s3.delete_object(**above)
+        assert {settled(here, receipt) for receipt in receipts} == {"confirmed"}
+        assert "Versions" not in minio.s3.list_object_versions(**here.bucket)
 
 
 def test_ordinary_erasures_are_confirmed(here, minio):

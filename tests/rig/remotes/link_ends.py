@@ -99,9 +99,12 @@ class End:
     def erase(self, *what):
         """Returns a function that gets a field of the receipt."""
         self.cli("erase", *what, "--wait")
-        number = max(erasure["id"] for erasure in json.loads(
-            self.cli("erase", "ls", "--json").stdout)["erasures"])
+        return self.receipt(max(erasure["id"] for erasure in self.erasures()))
 
+    def erasures(self):
+        return json.loads(self.cli("erase", "ls", "--json").stdout)["erasures"]
+
+    def receipt(self, number):
         def replicas(field="replicas"):
             payload = self.cli("receipt", "get", str(number)).stdout.split(b".")[1]
             return json.loads(base64.urlsafe_b64decode(payload + b"=="))[field]
