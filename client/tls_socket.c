@@ -14,6 +14,7 @@
 #include "base/number.h"
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
+#include "crypto/tls/tls_error.h"
 
 #define RECORD_MAX SSL3_RT_MAX_PLAIN_LENGTH
 #define READ_AHEAD ((size_t)128 << 10) /* asked of one recv */
@@ -68,9 +69,8 @@ void tls_dialer_free(struct tls_dialer *d)
 static int refuse(const struct tls_dialer *d, SSL *ssl, struct err *err)
 {
     long verdict = SSL_get_verify_result(ssl);
-    const char *reason = ERR_reason_error_string(ERR_peek_last_error());
+    const char *reason = ERR_reason_error_string(tls_error_take());
 
-    ERR_clear_error();
     if (verdict != X509_V_OK && SSL_get_verify_mode(ssl) != SSL_VERIFY_NONE) {
         return err_set(
             err, ERR_UNAVAILABLE, "connect %s" HTTP_BAD_CERTIFICATE "%s",

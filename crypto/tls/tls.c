@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "crypto/tls/tls_error.h"
 #include "crypto/tls/tls_wire.h"
 #include "crypto/tls/x509_dates.h"
 
@@ -343,12 +344,11 @@ void tls_received(struct tls_stream *s, size_t len)
 static int why(struct tls_stream *s, int rc, struct err *err)
 {
     int what = SSL_get_error(s->ssl, rc);
-    unsigned long code = ERR_peek_last_error();
+    unsigned long code = tls_error_take();
     const char *reason = code != 0 ? ERR_reason_error_string(code) : NULL;
     long verified = SSL_get_verify_result(s->ssl);
     int lib = ERR_GET_REASON(code);
 
-    ERR_clear_error();
     if (what == SSL_ERROR_WANT_READ || what == SSL_ERROR_WANT_WRITE) {
         return 0;
     }
