@@ -16,7 +16,7 @@
 static void finish_as(struct json_writer *w, const char *expected)
 {
     json_write_finish(w);
-    assert_string_equal(w->out->data, expected);
+    assert_string_equal((char *)w->out->data, expected);
     buf_free(w->out);
 }
 

@@ -79,7 +79,7 @@ static void expect_listing(const char *after, int rc, const char *expected)
         l.after_version = page.next_version;
     } while (page.next_key != NULL);
     assert_int_equal(result, rc);
-    assert_string_equal(seen.data, expected);
+    assert_string_equal((char *)seen.data, expected);
     s3_versions_free(&page);
     buf_free(&seen);
     stop();

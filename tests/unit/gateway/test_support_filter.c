@@ -23,7 +23,7 @@ static void only_listed_paths_keep_their_text(void **state)
     (void)state;
     support_filter_status(&w, NULL, json_tree_root(tree));
     assert_string_equal(
-        out.data,
+        (char *)out.data,
         "{\"version\":\"1\","
         "\"new\":[\"(withheld)\",7,\"\",{\"version\":\"(withheld)\"}],"
         "\"jobs\":[{\"task\":\"(withheld)\",\"name\":\"mender\"}],"
@@ -43,7 +43,7 @@ static void every_label_of_a_metric_must_be_listed(void **state)
         "c{op=\"x\",device=\"y\"} 3\nd{group=\"z\"} 4\n"
         "e{\nf 5",
         &out);
-    assert_string_equal(out.data,
+    assert_string_equal((char *)out.data,
                         "# HELP a b\na 1\nb{op=\"x\",le=\"1\"} 2\nf 5");
     buf_free(&out);
 }

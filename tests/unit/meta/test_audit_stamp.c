@@ -55,7 +55,8 @@ static void only_the_differences_of_a_record_are_named(void **state)
         "readonly\"}}");
     audit_words(&c, &words);
     assert_string_equal(
-        words.data, "attached=a?b?c state=disabled set=rule attached=readonly");
+        (char *)words.data,
+        "attached=a?b?c state=disabled set=rule attached=readonly");
     buf_free(&words);
 }
 

@@ -69,7 +69,7 @@ static void changes_of_different_fields_both_stay(void **state)
     assert_true(merge(&b, &a));
     assert_true(merge(&a, &b));
     change(&a, "q", "new", 20);
-    assert_string_equal(merged.data, a.data);
+    assert_string_equal((char *)merged.data, (char *)a.data);
     assert_false(merge(&b, &a));
 }
 
@@ -81,7 +81,7 @@ static void a_change_follows_the_last_one_whatever_the_clock_says(void **state)
     change(&b, "p", NULL, 10);
     assert_false(merge(&a, &b));
     assert_true(merge(&b, &a));
-    assert_string_equal(merged.data, b.data);
+    assert_string_equal((char *)merged.data, (char *)b.data);
 }
 
 static void a_removal_that_is_forgotten_is_not_undone(void **state)
