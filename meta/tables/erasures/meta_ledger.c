@@ -24,10 +24,10 @@ struct ledger_id meta_identity_id(const struct meta_identity *v)
                                 v->version, v->modified_ms);
 }
 
-int meta_ledger_find(struct meta *m, const struct meta_identity *v,
-                     uint64_t *request, struct err *err)
+/* Finds the fact @id, which is about @v. */
+static int find_fact(struct meta *m, const struct meta_identity *v,
+                     struct ledger_id id, uint64_t *request, struct err *err)
 {
-    const struct ledger_id id = meta_identity_id(v);
     struct query q =
         meta_query_as(meta_at_key(m, v->bucket, v->key), READ_LOCAL, err,
                       SQL("SELECT request FROM ledger WHERE id = ?1",
@@ -36,6 +36,19 @@ int meta_ledger_find(struct meta *m, const struct meta_identity *v,
     int rc = QUERY_ROW(q, &found, TO(*request));
 
     return rc != 0 || found ? rc : ERR_NOT_FOUND;
+}
+
+int meta_ledger_find(struct meta *m, const struct meta_identity *v,
+                     uint64_t *request, struct err *err)
+{
+    return find_fact(m, v, meta_identity_id(v), request, err);
+}
+
+int meta_ledger_find_returned(struct meta *m, const struct meta_identity *v,
+                              uint64_t *request, struct err *err)
+{
+    return find_fact(m, v, ledger_id_of_returned(meta_identity_id(v)), request,
+                     err);
 }
 
 int meta_ledger_erase(struct meta *m, const struct meta_identity *v,

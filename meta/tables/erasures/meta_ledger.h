@@ -37,6 +37,10 @@ int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
 int meta_ledger_note_returned(struct meta *m, const struct meta_identity *v,
                               uint64_t request, bool is_final, struct err *err);
 
+/* Like meta_ledger_find, for a final record that @v is returned. */
+int meta_ledger_find_returned(struct meta *m, const struct meta_identity *v,
+                              uint64_t *request, struct err *err);
+
 /* A bucket's record of its links goes with the bucket. So the ledger gets a
  * fact if the bucket of the finished erasure @e has never had a link. */
 int meta_ledger_note_unlinked(struct meta *m, const struct meta_erase *e,

@@ -53,18 +53,34 @@ static int find_in_receipts(const struct link_search *s,
     return rc;
 }
 
-/* An erased version that only its lock keeps here justifies no replica. */
-static int is_here(const struct link_search *s, const struct meta_identity *id,
-                   bool *is, struct err *err)
+/* Sets *@is_here if this store has the version, which then settles @l:
+ *
+ *   the version is                      its replica
+ *   not erased                          stays
+ *   returned, and erased for good       goes
+ *   returned, unless that is cancelled  stays, and nothing is confirmed
+ */
+static int judge_own_version(const struct link_search *s,
+                             struct link_leftover *l, bool *is_here,
+                             struct err *err)
 {
+    const struct meta_identity *id = &l->identity;
+    struct meta *m = s->store->meta;
     struct meta_object o = {0};
-    int rc = meta_version_get(s->store->meta, s->bucket, id->key, id->version,
-                              false, &o, err);
+    int rc =
+        meta_version_get(m, s->bucket, id->key, id->version, false, &o, err);
 
-    *is = rc == 0 && !o.is_erased &&
-          o.modified_ms / LISTED_STEP_MS == id->modified_ms / LISTED_STEP_MS;
+    *is_here = rc == 0 && o.modified_ms / LISTED_STEP_MS ==
+                              id->modified_ms / LISTED_STEP_MS;
+    if (*is_here && o.is_erased) {
+        struct meta_identity exact = *id;
+        exact.modified_ms = o.modified_ms;
+        rc = meta_ledger_find_returned(m, &exact, &l->request, err);
+        l->kind = rc == 0 ? LEFTOVER_ERASED : LEFTOVER_UNKNOWN;
+    }
     meta_object_free(&o);
-    return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
+    return rc == ERR_NO_KEY || rc == ERR_NO_VERSION || rc == ERR_NOT_FOUND ? 0
+                                                                           : rc;
 }
 
 /* Sets *@settled if this store has erased the version, or still has it. */
@@ -77,7 +93,7 @@ static int judge_identity(const struct link_search *s,
     if (l->identity.version == 0) {
         return 0; /* no Godwit has given it that id */
     }
-    rc = is_here(s, &l->identity, settled, err);
+    rc = judge_own_version(s, l, settled, err);
     if (rc != 0 || *settled) {
         return rc;
     }

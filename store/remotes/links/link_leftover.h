@@ -35,7 +35,9 @@ struct link_search {
 struct link_leftover {
     enum {
         LEFTOVER_NONE,
-        LEFTOVER_UNKNOWN, /* the remote does not show its metadata */
+        /* The remote does not show its metadata, or a cancellation may yet give
+           the version back. */
+        LEFTOVER_UNKNOWN,
         /* A request selects it, but nothing shows that it has come from here.
          */
         LEFTOVER_FOREIGN,

@@ -33,7 +33,7 @@ void link_pairs_free(struct link_pairs *p);
 /* Forgets all pairs. */
 void link_pairs_reset(struct link_pairs *p);
 void link_pairs_join(struct link_pairs *p, size_t here, size_t there);
-/* Forgets the pairs of erased versions, whose replicas must go. */
+/* Forgets the pairs of erased versions, whose replicas may have to go. */
 void link_pairs_part_erased(struct link_pairs *p);
 /* Pairs the versions for a remote that keeps ids and times. */
 void link_pairs_by_id(struct link_pairs *p);

@@ -455,6 +455,30 @@ def test_a_returned_version_stays_unreadable_until_each_erasure_of_it_is_cancell
     assert s.s3.head_object(**letter)["Metadata"] == ANN["Metadata"]
 
 
+def test_a_returned_version_keeps_its_replica_while_its_erasure_can_be_cancelled(ends, tmp_path):
+    s, other = ends.new_bucket()
+    s.link("godwit")
+    s.cli("job", "pause", "link_checks")
+    s.put("invoice", **HELD)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    letter = s.put("letter", b"evidence", **HELD)
+    s.drain()
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    s.s3.put_object_legal_hold(**letter, LegalHold={"Status": "OFF"})
+    s.drain()
+    s.s3.delete_object(**letter)
+    assert s.cli("erase", url(s), "--recursive", "--wait", check=False).returncode == 1
+    restore(s.server, tmp_path / "older")
+    restore(s.server, tmp_path / "newer")
+    s.cli("job", "resume", "link_checks")
+    s.cli("link", "check", letter["Bucket"])
+    assert (current(s, "letter"), current(other, "letter")) == (403, b"evidence")
+    for erasure in s.erasures():
+        if erasure["bucket"] == letter["Bucket"]:
+            s.cli("erase", "cancel", str(erasure["id"]))
+    assert current(s, "letter") == b"evidence"
+
+
 def test_a_restore_announces_no_erased_version_as_listed_again(ends, tmp_path):
     _, s = ends.new_bucket()
     deleted = s.put("deleted")
