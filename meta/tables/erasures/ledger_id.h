@@ -22,6 +22,7 @@
  *
  * An erased version that a restore has brought back, and that a lock keeps, is
  * *returned*. It has an id of an empty bucket, its own id as the key, 0 and 0.
+ * So has a version that is not here, if a remote has refused to delete it.
  * If only the selectors of unfinished requests have found it, each of them has
  * a fact that counts unless the request is cancelled. Its id is the same,
  * except for the last LEDGER_ID_TAIL bytes. Those are from the id of an empty

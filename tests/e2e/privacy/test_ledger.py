@@ -479,6 +479,26 @@ def test_a_returned_version_keeps_its_replica_while_its_erasure_can_be_cancelled
     assert current(s, "letter") == b"evidence"
 
 
+def test_a_check_that_cannot_delete_a_replica_proves_no_end_of_its_lock(tmp_path):
+    """The version was never deleted. The history of the erasure has seen it only at the other store."""
+    with contextlib.closing(Ends()) as own:
+        s, other = own.new_bucket()
+        s.link("godwit")
+        s.put("invoice", **HELD)
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+        letter = s.put("letter", b"evidence", **HELD)
+        s.drain()
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+        s.server.stop()
+        for folder in f"{s.server.data}/meta", *glob.glob(f"{s.server.data}/drives/*/catalogue"):
+            shutil.rmtree(folder)
+        restore(s.server, tmp_path / "older")
+        assert s.cli("erase", url(s), "--recursive", "--wait", check=False).returncode == 1
+        assert s.cli("link", "check", letter["Bucket"], check=False).returncode == 1
+        restore(s.server, tmp_path / "newer")
+        assert (s.keys(), refusals(s, letter), current(other, "letter")) == (["invoice", "letter"], {403}, b"evidence")
+
+
 def test_a_restore_announces_no_erased_version_as_listed_again(ends, tmp_path):
     _, s = ends.new_bucket()
     deleted = s.put("deleted")
