@@ -346,7 +346,8 @@ static enum verdict judge_replicas(const struct inquiry *q, struct site *s,
     const struct link_search where = search_of(q, s);
     bool by_rule = q->e->selector == META_ERASE_POLICY;
     enum link_unlisted_risk risk =
-        by_rule ? link_unlisted_of_rule(&where, q->e) : UNLISTED_NEVER;
+        by_rule ? link_unlisted_of_rule(&where, &q->rules, q->e)
+                : UNLISTED_NEVER;
     bool is_exact =
         by_rule && risk == UNLISTED_NEVER && !restored && !s->restored;
     enum verdict verdict = is_exact ? CONFIRMED : search(q, s);

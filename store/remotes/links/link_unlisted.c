@@ -13,6 +13,7 @@
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/objects/version_name.h"
 #include "meta/tables/replication/meta_folder.h"
+#include "store/documents/s3_replication.h"
 #include "store/keys/remote.h"
 #include "store/remotes/links/link_leftover.h"
 #include "store/store.h"
@@ -126,19 +127,22 @@ bool link_unlisted_above(const struct link_search *s, const char *prefix)
 
 /* ---- the erasure by a rule ---- */
 
-static bool depends_on_listing(const struct meta_erased *v)
+static bool depends_on_listing(const struct s3_replication *rules,
+                               const struct meta_erased *v)
 {
-    return version_name_is_hashed(v->version) && strchr(v->key, '/') != NULL;
+    return version_name_is_hashed(v->version) && strchr(v->key, '/') != NULL &&
+           s3_replication_removes(rules, v->key, true);
 }
 
 static bool may_hide_any(const struct link_search *s,
+                         const struct s3_replication *rules,
                          const struct meta_erased *list, size_t count)
 {
     const uint64_t end_ms = clock_mono_ms() + ASK_ALL_MS;
     const char *cleared = "";
 
     for (size_t i = 0; i < count; i++) {
-        if (!depends_on_listing(&list[i])) {
+        if (!depends_on_listing(rules, &list[i])) {
             continue;
         }
         if (clock_mono_ms() >= end_ms ||
@@ -150,8 +154,9 @@ static bool may_hide_any(const struct link_search *s,
     return false;
 }
 
-enum link_unlisted_risk link_unlisted_of_rule(const struct link_search *s,
-                                              const struct meta_erase *e)
+enum link_unlisted_risk link_unlisted_of_rule(
+    const struct link_search *s, const struct s3_replication *rules,
+    const struct meta_erase *e)
 {
     enum link_unlisted_risk risk = UNLISTED_NEVER;
     struct meta_erased *list = NULL;
@@ -164,12 +169,12 @@ enum link_unlisted_risk link_unlisted_of_rule(const struct link_search *s,
         return UNLISTED_NOW;
     }
     for (size_t i = 0; i < count && !depends; i++) {
-        depends = depends_on_listing(&list[i]);
+        depends = depends_on_listing(rules, &list[i]);
     }
     if (depends && link_unlisted_is_possible(s)) {
         bool is_cut = count < e->versions;
-        risk = is_cut || may_hide_any(s, list, count) ? UNLISTED_NOW
-                                                      : UNLISTED_BEFORE;
+        risk = is_cut || may_hide_any(s, rules, list, count) ? UNLISTED_NOW
+                                                             : UNLISTED_BEFORE;
     }
     meta_erased_free(list, count);
     return risk;

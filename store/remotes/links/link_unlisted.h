@@ -24,6 +24,7 @@ struct err;
 struct link_search;
 struct meta;
 struct meta_erase;
+struct s3_replication;
 struct store;
 
 /* Call it before the partition @one sends anything of @bucket to @remote. */
@@ -51,10 +52,11 @@ enum link_unlisted_risk {
     UNLISTED_BEFORE, /* one did, but no object hides its key now */
     UNLISTED_NOW     /* an object may hide such a key */
 };
-/* Says whether the queue may have missed a replica that the rule's erasure @e
- * covers. */
-enum link_unlisted_risk link_unlisted_of_rule(const struct link_search *s,
-                                              const struct meta_erase *e);
+/* Says whether the queue of the link @rules may have missed a replica that the
+ * rule's erasure @e covers. */
+enum link_unlisted_risk link_unlisted_of_rule(
+    const struct link_search *s, const struct s3_replication *rules,
+    const struct meta_erase *e);
 
 /* Returns true if @e may cover a version whose key lies below @key. It is a
  * pure function. */

@@ -141,11 +141,11 @@ def test_an_erasure_that_is_discarded_with_its_link_is_remembered(here, minio):
     assert settled(here, erase(here, "", "--subject", "person=ann")) == "unknown" and serves(minio, left)
 
 
-@pytest.mark.parametrize("is_hidden", [True, False], ids=["hidden", "listed"])
-def test_the_receipt_of_a_rule_allows_for_hidden_replicas_of_migrated_versions(minio, tmp_path, is_hidden):
+@pytest.mark.parametrize("case", ["hidden", "listed", "uncovered"])
+def test_the_receipt_of_a_rule_allows_for_hidden_replicas_of_migrated_versions(minio, tmp_path, case):
     """Their ids are MinIO's, so the link can remove them only if MinIO lists them."""
     with contextlib.closing(End()) as here:
-        name = f"moved-{is_hidden}".lower()
+        name = f"moved-{case}"
         here.bucket = {"Bucket": name}
         minio.s3.create_bucket(**here.bucket)
         minio.s3.put_bucket_versioning(**here.bucket, VersioningConfiguration={"Status": "Enabled"})
@@ -157,8 +157,10 @@ def test_the_receipt_of_a_rule_allows_for_hidden_replicas_of_migrated_versions(m
         move("cutover", "--frozen")
         move.prove()
         move("end")
-        here.link("old")
-        above = here.put("a") if is_hidden else None
+        here.link("old", *(["--prefix", "other/"] if case == "uncovered" else []))
+        above = here.put("a") if case == "hidden" else None
+        if case == "uncovered":
+            minio.s3.put_object(**here.bucket, Key="a")
         here.drain()
         (tmp_path / "policy").write_text(json.dumps({"version": 1, "bucket": name, "rules": [
             {"name": "short", "prefix": "a/", "retention": {"maximum": "1s", "at_end": "erase"}}]}))
@@ -167,12 +169,12 @@ def test_the_receipt_of_a_rule_allows_for_hidden_replicas_of_migrated_versions(m
         eventually(lambda: all(here.cli("receipt", "get", str(erasure["id"]), check=False).stdout for erasure in here.erasures()), timeout=120)
         receipts = [here.receipt(erasure["id"]) for erasure in here.erasures()]
 
-        if is_hidden:
+        if case == "hidden":
             assert "unknown" in [settled(here, receipt) for receipt in receipts] and serves(minio, old)
             here.s3.delete_object(**above)
             minio.s3.delete_object(**above)
         assert {settled(here, receipt) for receipt in receipts} == {"confirmed"}
-        assert "Versions" not in minio.s3.list_object_versions(**here.bucket)
+        assert ("Versions" in minio.s3.list_object_versions(**here.bucket)) == (case == "uncovered")
 
 
 def test_ordinary_erasures_are_confirmed(here, minio):
