@@ -342,11 +342,22 @@ def test_an_erased_version_that_returns_with_its_lock_is_kept_but_not_read(ends,
     eventually(lambda: s.keys() == ["bob"], timeout=120)
 
 
+@contextlib.contextmanager
+def unreachable(end):
+    """No check deletes a replica there meanwhile. A pause of the job would end with the next start."""
+    for line in end.lines.values():
+        line.down = True
+    try:
+        yield
+    finally:
+        for line in end.lines.values():
+            line.down = False
+
+
 @pytest.mark.parametrize("remote", ["godwit", "plain"])
 def test_an_erased_version_that_returns_with_its_lock_keeps_no_replica(ends, tmp_path, remote):
     s, other = ends.new_bucket()
     s.link(remote)
-    s.cli("job", "pause", "link_checks")  # A check would delete the replica before the version returns.
     s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
     held = s.put("ann", **ANN, **HELD)
     s.put("bob", **HELD)
@@ -355,15 +366,14 @@ def test_an_erased_version_that_returns_with_its_lock_keeps_no_replica(ends, tmp
     s.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
     s.s3.delete_object(**held)
     s.drain()
-    s.erase(url(s), *OF_ANN)
-    number = newest_erasure(s)["id"]
-    restore(s.server, tmp_path / "older")
-    restore(s.server, tmp_path / "newer")
+    with unreachable(other):
+        s.erase(url(s), *OF_ANN)
+        number = newest_erasure(s)["id"]
+        restore(s.server, tmp_path / "older")
+        restore(s.server, tmp_path / "newer")
+        assert other.keys() == ["ann", "bob"]
     s.drain()
-    before = other.keys()
-    s.cli("job", "resume", "link_checks")
     s.cli("link", "check", held["Bucket"])
-    assert before == ["ann", "bob"]
     assert (s.keys(), other.keys()) == (["ann", "bob"], ["bob"])
     assert receipt(s, number)["replicas"] == "confirmed"
 
@@ -458,7 +468,6 @@ def test_a_returned_version_stays_unreadable_until_each_erasure_of_it_is_cancell
 def test_a_returned_version_keeps_its_replica_while_its_erasure_can_be_cancelled(ends, tmp_path):
     s, other = ends.new_bucket()
     s.link("godwit")
-    s.cli("job", "pause", "link_checks")
     s.put("invoice", **HELD)
     s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
     letter = s.put("letter", b"evidence", **HELD)
@@ -467,10 +476,11 @@ def test_a_returned_version_keeps_its_replica_while_its_erasure_can_be_cancelled
     s.s3.put_object_legal_hold(**letter, LegalHold={"Status": "OFF"})
     s.drain()
     s.s3.delete_object(**letter)
-    assert s.cli("erase", url(s), "--recursive", "--wait", check=False).returncode == 1
-    restore(s.server, tmp_path / "older")
-    restore(s.server, tmp_path / "newer")
-    s.cli("job", "resume", "link_checks")
+    with unreachable(other):
+        assert s.cli("erase", url(s), "--recursive", "--wait", check=False).returncode == 1
+        restore(s.server, tmp_path / "older")
+        restore(s.server, tmp_path / "newer")
+    s.drain()
     s.cli("link", "check", letter["Bucket"])
     assert (current(s, "letter"), current(other, "letter")) == (403, b"evidence")
     for erasure in s.erasures():
