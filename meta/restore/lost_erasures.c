@@ -117,6 +117,13 @@ bool lost_has_returned(const struct lost_catalogue *c,
                   c->fact_count, sizeof *c->facts) != NULL;
 }
 
+bool lost_has_unseen(const struct lost_catalogue *c,
+                     const struct meta_identity *v)
+{
+    return search(ledger_id_of_unseen(meta_identity_id(v)), c->facts,
+                  c->fact_count, sizeof *c->facts) != NULL;
+}
+
 /* Only a null version is replaced by its copy. */
 bool lost_keeps(const struct lost_catalogue *c, const struct meta_identity *v)
 {

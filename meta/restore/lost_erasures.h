@@ -93,7 +93,7 @@ bool lost_erasures_any(const struct lost_erasures *l);
  * before it. A version's id or a policy covers none. */
 bool lost_erasure_selects(const struct lost_erasure *e);
 
-/* These three need a catalogue from lost_erasures_load. */
+/* These four need a catalogue from lost_erasures_load. */
 
 /* Returns the fact that @v or its data is erased, or NULL. */
 const struct lost_fact *lost_fact_of(const struct lost_catalogue *c,
@@ -101,6 +101,9 @@ const struct lost_fact *lost_fact_of(const struct lost_catalogue *c,
 /* Returns true if @v was returned in @c (ledger_id.h). */
 bool lost_has_returned(const struct lost_catalogue *c,
                        const struct meta_identity *v);
+/* Returns true if @c has erased @v without seeing its lock (ledger_id.h). */
+bool lost_has_unseen(const struct lost_catalogue *c,
+                     const struct meta_identity *v);
 /* Returns true if @c still had @v, perhaps with corrected metadata. */
 bool lost_keeps(const struct lost_catalogue *c, const struct meta_identity *v);
 

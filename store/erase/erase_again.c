@@ -160,13 +160,17 @@ static struct doomed *doom(struct merge *g, const struct meta_identity *v,
     return &g->doomed[g->doomed_count++];
 }
 
+/* An erasure proves that the lock had ended, unless it has met only a replica.
+ * Then the other history may never have had the version. */
 static void see_identity(void *merge, const struct meta_identity *v)
 {
     struct merge *g = merge;
     const struct lost_fact *fact = lost_fact_of(g->lost, v);
 
     if (fact != NULL) {
-        doom(g, v, fact->request, fact->reveals, true);
+        doom(
+            g, v, fact->request, fact->reveals,
+            g->lost->evidence == LOST_DESCENDS || !lost_has_unseen(g->lost, v));
     }
 }
 

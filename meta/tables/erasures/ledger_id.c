@@ -63,6 +63,12 @@ struct ledger_id ledger_id_with_tail(struct ledger_id id, uint8_t byte)
     return id;
 }
 
+struct ledger_id ledger_id_of_unseen(struct ledger_id version)
+{
+    return id_of(bytes_of(""), bytes_at(version.bytes, sizeof version.bytes), 0,
+                 1);
+}
+
 int ledger_id_compare(const void *a, const void *b)
 {
     return memcmp(a, b, LEDGER_ID_BYTES);

@@ -22,11 +22,14 @@
  *
  * An erased version that a restore has brought back, and that a lock keeps, is
  * *returned*. It has an id of an empty bucket, its own id as the key, 0 and 0.
- * So has a version that is not here, if a remote has refused to delete it.
  * If only the selectors of unfinished requests have found it, each of them has
  * a fact that counts unless the request is cancelled. Its id is the same,
  * except for the last LEDGER_ID_TAIL bytes. Those are from the id of an empty
  * bucket, the returned version's id as the key, the request's number and 0.
+ *
+ * A version of a bucket with locks is *unseen* if only its replica was found
+ * and erased, so that nobody has looked at its lock. It has an id of an empty
+ * bucket, its own id as the key, 0 and 1.
  *
  * Pure functions. Threads: any.
  */
@@ -59,6 +62,9 @@ struct ledger_id ledger_id_unless_cancelled(struct ledger_id returned,
 /* Returns @id with each byte of its tail set to @byte. With 0 and 0xff, that
  * gives the bounds of all facts about one returned version. */
 struct ledger_id ledger_id_with_tail(struct ledger_id id, uint8_t byte);
+
+/* Stands for the fact that the @version is unseen. */
+struct ledger_id ledger_id_of_unseen(struct ledger_id version);
 
 /* For qsort and bsearch, of items that begin with an id. */
 int ledger_id_compare(const void *a, const void *b);

@@ -41,6 +41,11 @@ int meta_ledger_note_returned(struct meta *m, const struct meta_identity *v,
 int meta_ledger_find_returned(struct meta *m, const struct meta_identity *v,
                               uint64_t *request, struct err *err);
 
+/* Like meta_ledger_erase, for a version that only a remote has. If the bucket
+ * has locks, it first records that @v is unseen (ledger_id.h). */
+int meta_ledger_erase_unseen(struct meta *m, const struct meta_identity *v,
+                             uint64_t request, struct err *err);
+
 /* A bucket's record of its links goes with the bucket. So the ledger gets a
  * fact if the bucket of the finished erasure @e has never had a link. */
 int meta_ledger_note_unlinked(struct meta *m, const struct meta_erase *e,

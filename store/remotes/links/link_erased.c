@@ -82,41 +82,27 @@ static int erase_there(struct sweep *s, const struct s3_version *v, bool *stays,
 }
 
 /* Sets *@is if @v must go, and the queue will not see to it. */
-static int is_left(const struct sweep *s, const struct s3_version *v,
-                   struct link_leftover *left, bool *is, struct err *err)
+static int is_left(const struct sweep *s, const struct s3_version *v, bool *is,
+                   struct err *err)
 {
     const struct link_transfer *t = &s->c->transfer;
     const struct link_search search = link_search_of(s->c);
     struct meta *m = t->store->meta;
+    struct link_leftover left;
     bool owed = false;
-    int rc = link_leftover_judge(&search, v, left, err);
+    int rc = link_leftover_judge(&search, v, &left, err);
 
-    if (rc == 0 && left->kind == LEFTOVER_ERASED) {
+    if (rc == 0 && left.kind == LEFTOVER_ERASED) {
         rc = meta_owes_erasure_of(m, t->bucket, v->key, &owed, err);
     }
     /* From now on its identity counts, even if the remote is restored. */
-    if (rc == 0 && left->kind == LEFTOVER_SELECTED && meta_keeps_ledger(m)) {
-        rc = meta_ledger_erase(m, &left->identity, left->request, false, err);
+    if (rc == 0 && left.kind == LEFTOVER_SELECTED && meta_keeps_ledger(m)) {
+        rc = meta_ledger_erase_unseen(m, &left.identity, left.request, err);
     }
     s->c->doubts |=
-        left->kind == LEFTOVER_UNKNOWN || left->kind == LEFTOVER_FOREIGN;
-    *is = rc == 0 && !owed && left->kind >= LEFTOVER_SELECTED;
+        left.kind == LEFTOVER_UNKNOWN || left.kind == LEFTOVER_FOREIGN;
+    *is = rc == 0 && !owed && left.kind >= LEFTOVER_SELECTED;
     return rc;
-}
-
-/* A restore takes the fact that is_left has recorded as proof that the
- * version's lock had ended. But a replica that the remote keeps may have that
- * lock. */
-static int note_kept(const struct sweep *s, const struct link_leftover *left,
-                     struct err *err)
-{
-    struct meta *m = s->c->transfer.store->meta;
-
-    if (left->kind != LEFTOVER_SELECTED || !meta_keeps_ledger(m)) {
-        return 0;
-    }
-    return meta_ledger_note_returned(m, &left->identity, left->request, true,
-                                     err);
 }
 
 static int sweep_version(struct sweep *s, size_t j, struct err *err)
@@ -124,7 +110,6 @@ static int sweep_version(struct sweep *s, size_t j, struct err *err)
     const struct link_pairs *p = s->p;
     const struct s3_version *v = &p->there.items[j];
     bool unpaired = p->here.count == 0 || (p->taken != NULL && !p->taken[j]);
-    struct link_leftover judged = {.kind = LEFTOVER_NONE};
     bool left = false, stays = true;
     int rc = 0;
 
@@ -133,13 +118,10 @@ static int sweep_version(struct sweep *s, size_t j, struct err *err)
     } else if (v->is_marker && s->erased_object && p->here.count == 0) {
         left = true;
     } else {
-        rc = is_left(s, v, &judged, &left, err);
+        rc = is_left(s, v, &left, err);
     }
     if (left) {
         rc = erase_there(s, v, &stays, err);
-    }
-    if (rc == 0 && stays) {
-        rc = note_kept(s, &judged, err);
     }
     if (stays) {
         s->object_is_next = !v->is_marker;

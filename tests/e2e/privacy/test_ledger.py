@@ -489,7 +489,7 @@ def test_a_returned_version_keeps_its_replica_while_its_erasure_can_be_cancelled
     assert current(s, "letter") == b"evidence"
 
 
-def test_a_check_that_cannot_delete_a_replica_proves_no_end_of_its_lock(tmp_path):
+def test_the_erasure_of_a_replica_alone_proves_no_end_of_its_lock(tmp_path):
     """The version was never deleted. The history of the erasure has seen it only at the other store."""
     with contextlib.closing(Ends()) as own:
         s, other = own.new_bucket()
@@ -507,6 +507,19 @@ def test_a_check_that_cannot_delete_a_replica_proves_no_end_of_its_lock(tmp_path
         assert s.cli("link", "check", letter["Bucket"], check=False).returncode == 1
         restore(s.server, tmp_path / "newer")
         assert (s.keys(), refusals(s, letter), current(other, "letter")) == (["invoice", "letter"], {403}, b"evidence")
+
+
+def test_a_restore_removes_a_deleted_version_although_the_remote_keeps_its_locked_replica(ends, tmp_path):
+    s, other = ends.new_bucket()
+    s.link("godwit")
+    letter = s.put("letter", b"evidence", **RETAINED)
+    s.drain()
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.s3.delete_object(**letter, BypassGovernanceRetention=True)
+    s.erase(url(s), "--recursive")
+    assert s.cli("link", "check", letter["Bucket"], check=False).returncode == 1
+    restore(s.server, tmp_path / "backup")
+    assert (s.keys(), other.keys()) == ([], ["letter"])
 
 
 def test_a_restore_announces_no_erased_version_as_listed_again(ends, tmp_path):
