@@ -275,7 +275,8 @@ void raft_core_see(const struct raft_core *c, struct raft_core_view *out);
 void raft_core_vote(const struct raft_core *c, struct raft_vote *out);
 /* The newest in the log. */
 const struct raft_servers *raft_core_servers(const struct raft_core *c);
-/* Returns the slowest member that this log can still serve (L2). */
+/* Returns the slowest member that the leader can still serve, and which entries
+ * of this log it may need (L2). */
 struct raft_need raft_core_need(const struct raft_core *c);
 /* Leading: does a member fetch the snapshot that it is offered (L3)? */
 bool raft_core_offer_is_fetched(const struct raft_core *c);

@@ -40,10 +40,17 @@ struct raft_need core_lag_need(const struct raft_core *c)
     return need;
 }
 
+/* A leader that has not heard from a member since its own start asks for all
+ * that it has itself. That may be more than is here, and more than is needed.
+ */
 struct raft_need raft_core_need(const struct raft_core *c)
 {
-    return c->need.index >= core_lag_oldest(c) ? c->need
-                                               : (struct raft_need){0};
+    struct raft_need need = c->need;
+
+    if (need.server != 0 && need.index < core_lag_oldest(c)) {
+        need.index = core_lag_oldest(c);
+    }
+    return need;
 }
 
 /* ---- entries from the files ---- */
