@@ -49,6 +49,26 @@ static void set_layout(unsigned site, uint16_t first)
     assert_int_equal(object_store_open(&w->options, &w->objects, NULL), 0);
 }
 
+static uint64_t shards_on(uint16_t drive)
+{
+    struct shard_store_stats stats;
+
+    shard_store_stats(sites[drive / 2].stores[drive % 2], &stats);
+    return stats.shards;
+}
+
+/* A put returns with its write quorum, while the last shard may be on its way.
+ */
+static void await_all_shards(void)
+{
+    for (uint16_t drive = 0; drive < 6; drive++) {
+        for (int i = 0; shards_on(drive) == 0; i++) {
+            assert_true(i < SITE_WAIT_MS / 5);
+            clock_sleep_ms(5);
+        }
+    }
+}
+
 /* With a @state, the second server polls only when it learns of a drive. */
 static int set_up(void **state)
 {
@@ -74,6 +94,7 @@ static int set_up(void **state)
         set_layout(i, 0);
     }
     assert_int_equal(world_put(&worlds[0], 1, SIZE, SIZE, &manifest, NULL), 0);
+    await_all_shards();
     return 0;
 }
 
@@ -100,14 +121,6 @@ static void await_relay(unsigned from, unsigned to, uint32_t relay)
         assert_true(i < SITE_WAIT_MS / 5);
         clock_sleep_ms(5);
     }
-}
-
-static uint64_t shards_on(uint16_t drive)
-{
-    struct shard_store_stats stats;
-
-    shard_store_stats(sites[drive / 2].stores[drive % 2], &stats);
-    return stats.shards;
 }
 
 static bool go_on(void *arg, uint64_t bytes)
