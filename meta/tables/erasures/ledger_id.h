@@ -27,9 +27,9 @@
  * except for the last LEDGER_ID_TAIL bytes. Those are from the id of an empty
  * bucket, the returned version's id as the key, the request's number and 0.
  *
- * A version of a bucket with locks is *unseen* if only its replica was found
- * and erased, so that nobody has looked at its lock. It has an id of an empty
- * bucket, its own id as the key, 0 and 1.
+ * A version is *unseen* if only its replica was found and erased, so that
+ * nobody has looked at its lock. It has an id of an empty bucket, its own id as
+ * the key, 0 and 1.
  *
  * Pure functions. Threads: any.
  */

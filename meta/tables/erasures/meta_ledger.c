@@ -82,17 +82,9 @@ int meta_ledger_erase_unseen(struct meta *m, const struct meta_identity *v,
 {
     const struct ledger_id id = ledger_id_of_unseen(meta_identity_id(v));
     const struct command_fact fact = {id.bytes, request, false};
-    struct query q =
-        meta_query(meta_first(m), err,
-                   SQL("SELECT 1 FROM bucket WHERE name = ?1 AND flags & ?2",
-                       STRING(v->bucket), U64(BUCKET_LOCKED)));
-    bool has_locks = query_next(&q);
-    int rc = query_close(&q);
-
-    if (rc == 0 && has_locks) {
-        rc = PROPOSE(meta_at_key(m, v->bucket, v->key), err, LEDGER_ADD,
+    int rc = PROPOSE(meta_at_key(m, v->bucket, v->key), err, LEDGER_ADD,
                      .items = COMMAND_LIST(&fact, 1));
-    }
+
     return rc != 0 ? rc : meta_ledger_erase(m, v, request, false, err);
 }
 

@@ -41,8 +41,9 @@ int meta_ledger_note_returned(struct meta *m, const struct meta_identity *v,
 int meta_ledger_find_returned(struct meta *m, const struct meta_identity *v,
                               uint64_t *request, struct err *err);
 
-/* Like meta_ledger_erase, for a version that only a remote has. If the bucket
- * has locks, it first records that @v is unseen (ledger_id.h). */
+/* Like meta_ledger_erase, for a version that only a remote has. It first
+ * records that @v is unseen (ledger_id.h), because another history may have
+ * locked it. */
 int meta_ledger_erase_unseen(struct meta *m, const struct meta_identity *v,
                              uint64_t request, struct err *err);
 

@@ -490,12 +490,16 @@ def test_a_returned_version_keeps_its_replica_while_its_erasure_can_be_cancelled
 
 
 def test_the_erasure_of_a_replica_alone_proves_no_end_of_its_lock(tmp_path):
-    """The version was never deleted. The history of the erasure has seen it only at the other store."""
+    """The version was never deleted. The history of the erasure has seen it only at the other store, and knows of no lock."""
     with contextlib.closing(Ends()) as own:
-        s, other = own.new_bucket()
+        s, other = own.here, own.there
+        s.bucket = other.bucket = {"Bucket": "forked"}
+        other.s3.create_bucket(**other.bucket, ObjectLockEnabledForBucket=True)
+        s.s3.create_bucket(**s.bucket)
+        s.s3.put_bucket_versioning(**s.bucket, VersioningConfiguration={"Status": "Enabled"})
         s.link("godwit")
-        s.put("invoice", **HELD)
         s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+        s.s3.put_object_lock_configuration(**s.bucket, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
         letter = s.put("letter", b"evidence", **HELD)
         s.drain()
         s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
@@ -503,10 +507,10 @@ def test_the_erasure_of_a_replica_alone_proves_no_end_of_its_lock(tmp_path):
         for folder in f"{s.server.data}/meta", *glob.glob(f"{s.server.data}/drives/*/catalogue"):
             shutil.rmtree(folder)
         restore(s.server, tmp_path / "older")
-        assert s.cli("erase", url(s), "--recursive", "--wait", check=False).returncode == 1
+        s.erase(url(s), "--recursive")
         assert s.cli("link", "check", letter["Bucket"], check=False).returncode == 1
         restore(s.server, tmp_path / "newer")
-        assert (s.keys(), refusals(s, letter), current(other, "letter")) == (["invoice", "letter"], {403}, b"evidence")
+        assert (s.keys(), refusals(s, letter), current(other, "letter")) == (["letter"], {403}, b"evidence")
 
 
 def test_a_restore_removes_a_deleted_version_although_the_remote_keeps_its_locked_replica(ends, tmp_path):
