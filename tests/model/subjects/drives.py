@@ -15,6 +15,7 @@ from model.lines import open_files
 from model.machines import RESERVE_BYTES
 from model.promise import Loss
 from model.rules import Fault, Rule, Scope, at_end, begin, need, prepare, soon, step, wait_for, watch
+from model.subjects.objects import SMALL_DISKS_ROOM_BYTES
 from model.subjects.servers import rebalance_as_far_as_it_fits
 from model.subjects.views import readable_versions
 from model.world import SHARDS, Trouble
@@ -287,11 +288,13 @@ def change_drive_and_back(w, drive, what):
 
 @step(weight=2)
 def load_store(w):
+    """It leaves room for what other steps have reserved, such as the bytes that a move has yet to fetch."""
     def fullest():
-        return max(row["live_bytes"] / row["size_bytes"] for server in w.servers
+        return max((row["live_bytes"] + reserved_bytes) / row["size_bytes"] for server in w.servers
                    for row in server.admin("status")["drives"] if row["size_bytes"])
 
     need(w.setting["disks"] == "small" and not w.failures and not w.drives.load)
+    reserved_bytes = SMALL_DISKS_ROOM_BYTES - w.ledger.room
     while fullest() < LOAD_SHARE:
         content = w.ledger.content(LOAD_OBJECT_BYTES)
         w.store.send("PUT", f"{BUCKET}/{content.name}", body=content)
