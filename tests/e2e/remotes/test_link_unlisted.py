@@ -162,6 +162,8 @@ def test_the_receipt_of_a_rule_allows_for_hidden_replicas_of_migrated_versions(m
         if case == "uncovered":
             minio.s3.put_object(**here.bucket, Key="a")
         here.drain()
+        if case == "hidden":  # The link could otherwise find each version while it is the current one.
+            minio.s3.delete_object(**here.bucket, Key="a/b")
         (tmp_path / "policy").write_text(json.dumps({"version": 1, "bucket": name, "rules": [
             {"name": "short", "prefix": "a/", "retention": {"maximum": "1s", "at_end": "erase"}}]}))
         here.cli("policy", "apply", str(tmp_path / "policy"))
