@@ -20,7 +20,7 @@ B ?= build$(VARIANT)
 
 FOLDERS := base policy crypto fleet net erasure node object meta cluster client events store gateway cli edge-agent
 # Numbers and dots only: agents compare it (fleet/release.h), and packages carry it.
-VERSION := 0.8.0
+VERSION := 0.9.0
 
 CFLAGS ?= -O2 -g
 # `make lint` makes errors of warnings. Nobody's build fails by those of a newer
@@ -42,8 +42,7 @@ HARDEN_LINK := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 # links the hundreds of unit tests in a third of the time.
 SAN_LINK := -fsanitize=$(SAN) $(if $(findstring clang,$(CC)),,-static-libasan -static-libubsan -static-libtsan) \
     $(if $(shell command -v ld.lld),-fuse-ld=lld)
-# This is C23, by the name that Debian 12's compilers know too. They build for ARM devices.
-ALL_CFLAGS = -std=c2x $(WARN) $(WERROR) $(CFLAGS) -fno-omit-frame-pointer -pthread \
+ALL_CFLAGS = -std=c23 $(WARN) $(WERROR) $(CFLAGS) -fno-omit-frame-pointer -pthread \
              $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all,$(HARDEN))
 ALL_LDFLAGS = $(LDFLAGS) -pthread $(if $(SAN),$(SAN_LINK),$(HARDEN_LINK)) \
               $(if $(filter %/covered.o,$^),-Wl$(comma)--wrap=_exit)

@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Godwit, all below /-/
-  version: 0.8.0
+  version: 0.9.0
   description: |
     What the command line and the console ask beside S3. S3 itself is in docs/reference/S3.md.
 

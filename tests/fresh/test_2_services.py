@@ -56,7 +56,7 @@ def test_an_upgrade_restarts_the_service(docs, machine):
     before = machine.sh(pid)
     machine.sh("dpkg-deb -R build/godwit_*.deb next; "
                "sed -i 's/^Version: .*/Version: 99/' next/DEBIAN/control; "
-               "dpkg-deb --root-owner-group -Znone -b next godwit_0.8.0_amd64.deb")
+               "dpkg-deb --root-owner-group -Znone -b next godwit_0.9.0_amd64.deb")
     machine.sh(docs.take("UPGRADE.md", "sudo apt install ./godwit_"))
     assert machine.sh(pid) not in (before, "0\n")
     machine.until(f"{CLIENT} cat s3://photos/cat.jpg | cmp cat.jpg")

@@ -66,7 +66,8 @@ V0_4 = Release("0.4.0", "f4743430", 10)
 V0_5 = Release("0.5.0", "a4bd511d", 11)
 V0_6 = Release("0.6.0", "2f23eae3", 12)
 V0_7 = Release("0.7.0", "f2fab0c0", 13)
-RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7)
+V0_8 = Release("0.8.0", "657491358", 14)
+RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8)
 
 
 def _build(commit: str, target: str, optimization: str, path: str) -> None:
