@@ -5,7 +5,6 @@
 #include "base/err.h"
 #include "cluster/join_wire.h"
 #include "meta/command/command_decode.h"
-#include "meta/format.h"
 #include "meta/tables/registry/meta_cluster.h"
 
 /* Returns the server of the drive @id, or NULL. */
@@ -136,15 +135,6 @@ int returning_judge(const struct meta_registry *r,
         return ERR_MISMATCH;
     }
     rc = check_server(s, q, err);
-    if (rc == 0 &&
-        format_of_cluster(r) < format_of_command(COMMAND_SERVER_RETURN)) {
-        rc = err_set(err, ERR_VERSION,
-                     "a server can return with its drives only if all servers "
-                     "were upgraded, itself included: remove server %u with "
-                     "\"godwit node rm --force\", and join with empty "
-                     "drives",
-                     s->id);
-    }
     a->server = s->id;
     return rc == 0 ? place_drives(r, s, q, a, err) : rc;
 }

@@ -34,5 +34,8 @@ uint32_t format_of_cluster(const struct meta_registry *r)
             lowest = s->format;
         }
     }
-    return lowest != 0 ? lowest : format_own();
+    if (lowest == 0) {
+        return format_own();
+    }
+    return lowest > FORMAT_OLDEST ? lowest : FORMAT_OLDEST;
 }

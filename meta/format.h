@@ -30,6 +30,10 @@
 
 struct meta_registry;
 
+/* The format of the previous release, which is the oldest that a running server
+ * may have. The registry of a stopped cluster may still name lower ones. */
+constexpr uint32_t FORMAT_OLDEST = 14;
+
 /* format_own returns the highest catalogue format that this program supports.
  * format_program returns the program version as text. */
 uint32_t format_own(void);
@@ -38,8 +42,9 @@ const char *format_program(void);
 /* Returns the format needed to apply commands of @type (enum command_type). */
 uint32_t format_of_command(int type);
 
-/* Returns the cluster's format, which is the lowest of its servers' formats. If
- * @r lists no servers, it returns this program's format. */
+/* Returns the cluster's format, which is the lowest of its servers' formats, but
+ * at least FORMAT_OLDEST. If @r lists no servers, it returns this program's
+ * format. */
 uint32_t format_of_cluster(const struct meta_registry *r);
 
 #endif

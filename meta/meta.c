@@ -100,7 +100,7 @@ static struct meta *meta_new(const struct meta_options *options,
     m->net = options->net;
     m->server = options->net != NULL ? options->server : 1;
     if (partition == 0) {
-        meta_use_format(m, options->net != NULL ? 1 : format_own());
+        meta_use_format(m, options->net != NULL ? FORMAT_OLDEST : format_own());
     }
     m->address =
         mem_strdup(options->address != NULL ? options->address : "self");

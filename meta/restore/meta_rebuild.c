@@ -200,7 +200,7 @@ struct making {
     uint64_t latest_ms;
     enum replay_end ends[META_PARTITIONS_MAX];
     uint64_t next_changes[META_PARTITIONS_MAX];
-    bool has_later, has_erasures; /* as in struct era_start */
+    bool has_later; /* as in struct era_start */
     struct undone undone;
     struct edits kept;
 };
@@ -256,7 +256,6 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
         .server = r->member ? r->server : 0,
         .recovered = !is_backup(r),
         .has_later = m->has_later,
-        .has_erasures = m->has_erasures,
         .supersedes = r->source != NULL && r->until_ms == 0};
     struct meta_db db;
     struct meta_apply apply;
@@ -690,7 +689,6 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
     free_newest(n);
     if (rc == 0) {
         int refusal;
-        m->has_erasures = lost_erasures_any(&s->erasures);
         going_back_print(&g, &s->report);
         buf_str(&s->report, "");
         if (r->confirm != NULL) {

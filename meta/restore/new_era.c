@@ -10,11 +10,11 @@
 #include "meta/apply/apply_step.h"
 #include "meta/db/meta_era.h"
 #include "meta/db/query.h"
+#include "meta/format.h"
 #include "meta/restore/edits.h"
 #include "meta/restore/undone.h"
 #include "meta/tables/history/command_doubt.h"
 #include "meta/tables/history/command_timeline.h"
-#include "meta/tables/users/revocation.h"
 
 static const struct {
     const char *select;
@@ -103,9 +103,8 @@ static int record_recovery(struct meta_apply *a, uint64_t era, struct err *err)
         SQL("INSERT OR REPLACE INTO recovered VALUES (1, ?1)", U64(era)));
 }
 
-/* Servers of older releases would delete what must be kept, could not merge
- * the erasures, or would not record that a removed user is made again. So the
- * registry shuts them out. */
+/* Servers of older releases would not heed what a restore records, such as its
+ * doubt. So the registry shuts them out. */
 static int renew_registry(struct meta_apply *a, const struct era_start *s,
                           struct err *err)
 {
@@ -119,10 +118,7 @@ static int renew_registry(struct meta_apply *a, const struct era_start *s,
     }
     return sql_run(
         a->db, err,
-        SQL("UPDATE server SET format = max(format, ?1,"
-            " iif(EXISTS (SELECT 1 FROM revocation), ?2, 0))",
-            U64(s->has_erasures ? META_FORMAT_LEDGER : META_FORMAT_DOUBTS),
-            U64(META_FORMAT_REVOCATIONS)));
+        SQL("UPDATE server SET format = max(format, ?1)", U64(FORMAT_OLDEST)));
 }
 
 static int audit_append(struct meta_apply *a, const struct audit_entry *e,

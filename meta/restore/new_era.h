@@ -52,7 +52,6 @@ struct era_start {
     uint32_t server;
     bool recovered;
     bool has_later;    /* versions from after @as_of_ms were carried over */
-    bool has_erasures; /* the start has to merge some (lost_erasures.h) */
     bool supersedes;   /* it is meant to have all that earlier eras had */
 };
 

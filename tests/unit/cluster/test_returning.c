@@ -89,9 +89,6 @@ static void weak_evidence_is_refused(void **state)
     assert_refused(question("130"), "different servers");
     assert_refused(question("139"), "does not know drive 9");
     assert_refused(question("4"), "was removed");
-    servers[1].format = 8;
-    assert_refused(q, "upgraded");
-    servers[1].format = 9;
     q.roles = META_SERVER_NODE;
     assert_refused(q, "--roles gateway,node,meta");
     q.zone = zone;

@@ -18,17 +18,19 @@
 static void a_cluster_reads_what_its_oldest_server_does(void **state)
 {
     struct meta_server servers[] = {
-        {.id = 1, .format = 7},
-        {.id = 2, .format = 5, .state = META_SERVER_DRAINING},
+        {.id = 1, .format = FORMAT_OLDEST + 3},
+        {.id = 2, .format = FORMAT_OLDEST + 1, .state = META_SERVER_DRAINING},
         {.id = 3, .format = 2, .state = META_SERVER_REMOVED},
-        {.id = 4, .format = 6},
+        {.id = 4, .format = FORMAT_OLDEST + 2},
     };
     struct meta_registry r = {.servers = servers, .server_count = 4};
 
     (void)state;
-    assert_int_equal(format_of_cluster(&r), 5);
-    servers[1].format = 9;
-    assert_int_equal(format_of_cluster(&r), 6);
+    assert_int_equal(format_of_cluster(&r), FORMAT_OLDEST + 1);
+    servers[1].format = FORMAT_OLDEST + 4;
+    assert_int_equal(format_of_cluster(&r), FORMAT_OLDEST + 2);
+    servers[1].format = 1; /* stopped since the first release */
+    assert_int_equal(format_of_cluster(&r), FORMAT_OLDEST);
     r.server_count = 0;
     assert_int_equal(format_of_cluster(&r), format_own());
 }

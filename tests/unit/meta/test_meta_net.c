@@ -657,7 +657,7 @@ static void the_member_that_is_asked_checks_the_format(void **state)
     assert_int_equal(see_bucket(w, lagging, "early"), ERR_NO_BUCKET);
 }
 
-static void who_can_read_the_registry_has_its_format(void **state)
+static void an_old_registry_does_not_lower_the_format(void **state)
 {
     static const uint8_t cluster[META_CLUSTER_ID], key[META_FINGERPRINT];
     const struct command_server server = {.name = BYTES("one"),
@@ -670,20 +670,20 @@ static void who_can_read_the_registry_has_its_format(void **state)
     struct world *w = *state;
     struct buf command = {0};
 
-    assert_int_equal(meta_format(w->members[2].meta), 1);
+    assert_int_equal(meta_format(w->members[2].meta), FORMAT_OLDEST);
     COMMAND(&command, CLUSTER_INIT, .cluster = cluster, .server = server,
             .time_ms = 10);
     ask(w, 1, &command, NULL);
     buf_free(&command);
     for (uint32_t on = 1; on <= MEMBERS; on++) {
         assert_null(barrier_then(w, on));
-        assert_int_equal(meta_format(w->members[on].meta), 3);
+        assert_int_equal(meta_format(w->members[on].meta), FORMAT_OLDEST);
     }
     for (uint32_t on = 1; on <= MEMBERS; on++) {
         stop(w, on);
     }
     start(w, 2); /* alone, so it applies nothing */
-    assert_int_equal(meta_format(w->members[2].meta), 3);
+    assert_int_equal(meta_format(w->members[2].meta), FORMAT_OLDEST);
 }
 
 int main(void)
@@ -695,7 +695,7 @@ int main(void)
         TEST(a_proposer_that_needs_the_local_copy_finds_it_there),
         TEST(any_member_is_told_the_version_that_it_made),
         TEST(the_member_that_is_asked_checks_the_format),
-        TEST(who_can_read_the_registry_has_its_format),
+        TEST(an_old_registry_does_not_lower_the_format),
         TEST(a_lost_leader_is_followed_by_another),
         TEST(without_a_majority_nothing_is_read_or_written),
         TEST(members_are_shown_with_their_roles),
