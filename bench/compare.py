@@ -26,7 +26,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 
 from peers import ServerOf, bench  # noqa: E402
 from rig.cluster.cluster import ACCESS, SECRET, Cluster  # noqa: E402
-from rig.releases.release import RELEASES  # noqa: E402
+from rig.releases.release import LAST  # noqa: E402
 from rig.server import GODWIT  # noqa: E402
 
 FLAGS = ["--segment-bytes", "0", "--gc-delay", "1s"]  # A user's segments; large PUTs fill no disk.
@@ -123,10 +123,10 @@ def main() -> int:
         sys.exit(f"BENCH_LOADS: there is no load {unknown[0]!r}; choose from: {' '.join(LOADS)}")
     rounds, seconds = int(number("BENCH_ROUNDS", 5, ROUNDS_MIN)), number("BENCH_SECONDS", 4, 0.01)
     previous = os.environ.get("BENCH_PREVIOUS")
-    print(f"Comparing {GODWIT} with {previous or 'release ' + RELEASES[-1].name}", flush=True)
-    if not previous and (why := RELEASES[-1].why_not()):
+    print(f"Comparing {GODWIT} with {previous or 'release ' + LAST.name}", flush=True)
+    if not previous and (why := LAST.why_not()):
         sys.exit(f"bench-compare: {why}")
-    previous = previous or RELEASES[-1].program(optimization="-O2")
+    previous = previous or LAST.program(optimization="-O2")
 
     changes: dict[str, Change] = {}
     for name in names:

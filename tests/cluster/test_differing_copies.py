@@ -14,8 +14,7 @@ import pytest
 
 from rig.cluster.cluster import Cluster, persist
 from rig.jobs import run_job
-from rig.releases.release import V0_7
-from rig.server import GODWIT, run_godwit
+from rig.server import run_godwit
 from rig.storage.damage import alarms, databases, fold
 from rig.storage.lost_write import OldPage
 from rig.util import blob, eventually
@@ -142,27 +141,6 @@ def test_a_majority_that_fails_the_checks_of_verify_replaces_nothing():
         assert "may not run now" in c.members[1].cli("job", "run", "orphans").stderr
         assert [count(member, "was replaced by") for member in c.members] == [0, 0, 0]
         assert list(sound.raw().list_keys("bkt")) == keys
-
-
-@pytest.mark.skipif(V0_7.why_not() is not None, reason=str(V0_7.why_not()))
-def test_copies_are_compared_only_once_the_last_server_of_0_7_is_upgraded():
-    c = Cluster(3, flags=FLAGS, start=False)
-    old, _, victim = c.members
-    old.program = V0_7.program()
-    c.start()
-    with with_bucket(c):
-        keys = lose_writes(c, [victim], "version", "mixed")
-        c.start_all()
-        run_job(victim, "scrubber")
-        assert [count(member, ALARM) for member in c.members] == [0, 0, 0]
-
-        old.stop()
-        old.program = GODWIT
-        old.start()
-        eventually(lambda: count(victim, REPLACED) == 1)
-        run_job(victim, "scrubber")
-        expect_calm_and_sound(c, victim, keys)
-        assert [count(member, REPLACED) for member in c.members] == [0, 0, 1]
 
 
 @pytest.mark.slow

@@ -13,7 +13,6 @@ import pytest
 
 from rig import server as server_module
 from rig.cluster.cluster import Cluster, Member, persist
-from rig.releases.release import V0_2
 from rig.storage.advised import diagnose
 from rig.util import eventually
 
@@ -205,30 +204,3 @@ def test_a_server_that_knows_better_than_its_leader_keeps_its_copy(healthy):
     healthy.start_all()
     assert_has(third, names)
     eventually(lambda: witness.cli("catalogue", "resume", "--yes").returncode == 0, WAIT)
-
-
-@pytest.mark.skipif(V0_2.why_not() is not None, reason=str(V0_2.why_not()))
-def test_servers_rejoin_under_a_leader_of_the_other_release():
-    with Cluster(3, flags=["--drives", "2"], start=False) as c:
-        old, upgraded, new = c.members
-        old.program = upgraded.program = V0_2.program()
-        c.start()
-        assert c.raw(0).request("PUT", "bkt").status == 200
-        names = put_some(new, "mixed")
-        assert await_voting(new) == 1
-        for emptied in (new, old):  # the two others are of the other release
-            assert_has(emptied, names)
-            emptied.stop()
-            rejoin(emptied)
-            emptied.start()
-            assert_has(emptied, names)
-            if emptied is new:
-                eventually(lambda: times_caught_up(new) == 2, WAIT)
-                upgraded.stop()
-                upgraded.program = new.program
-                upgraded.start()
-        new.stop()
-        new.program = old.program
-        new.start()
-        upgraded.stop()
-        assert_has(new, names + put_some(new, "downgraded"))

@@ -1,28 +1,16 @@
-"""Goal: `godwit link check` comes to its end across a change of leader, and works with a
-peer that runs release 0.2.0. So does the removal of a two-way link. One wrong clock stops no link.
-"""
-import base64
+"""Goal: `godwit link check` comes to its end across a change of leader. One wrong clock stops no link."""
 import json
 import os
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
-import pytest
-
 from rig.cluster.cluster import ACCESS, SECRET, Cluster, persist
 from rig.cut_line import CutLine
-from rig.releases.release import V0_2
 from rig.server import Server
-from rig.access.users import code
 from rig.util import eventually
 from rig.wall_clock import WallClock
 
 BUCKET = {"Bucket": "photos"}
-
-
-class Released(Server):
-    def command(self, *more):
-        return [V0_2.program(), *super().command(*more)[1:]]
 
 
 def add_remote(store, url, keys, folder):
@@ -97,59 +85,3 @@ def test_a_check_outlasts_its_leader(tmp_path, monkeypatch):
         line.close()
         assert done.returncode == 0, done.stderr
         assert (json.loads(done.stdout)["different"], keys_of(far)) == (0, ["a", "b", "c"])
-
-
-@pytest.fixture
-def old_peer(tmp_path):
-    if V0_2.why_not() is not None:
-        pytest.skip(V0_2.why_not())
-    with closing(Server()) as here, closing(Released()) as there:
-        for store, other in (here, there), (there, here):
-            store.client().create_bucket(**BUCKET, ObjectLockEnabledForBucket=True)
-            add_remote(store, other.endpoint, other.credentials, tmp_path)
-        yield here, there
-
-
-def check(store, *flags):
-    found = json.loads(store.cli("link", "check", "photos", "--json", *flags, check=False).stdout)
-    return {name: found[name] for name in ("sent", "different", "withheld") if found[name]}
-
-
-def test_a_one_way_link_to_release_0_2_is_mended(old_peer):
-    """That release refuses a replica whose deletion it remembers, until its bucket is gone."""
-    here, there = old_peer
-    near, far = here.client(), there.client()
-    here.cli("link", "add", "photos", "dr")
-    lost, kept = put(near, "lost"), put(near, "kept")
-    drain(here)
-    assert check(here) == {}
-    far.delete_object(**lost)
-    assert (check(here), keys_of(far)) == ({"sent": 1, "different": 1}, ["kept"])
-    far.delete_object(**kept)
-    far.delete_bucket(**BUCKET)
-    far.create_bucket(**BUCKET, ObjectLockEnabledForBucket=True)
-    assert b"godwit remote accept dr" in here.cli("link", "check", "photos", check=False).stderr
-    here.cli("remote", "accept", "dr")
-    drain(here)  # the acceptance has begun a check of its own
-    assert not set(check(here)) - {"sent"} and keys_of(far) == ["kept", "lost"]
-    here.cli("erase", "s3://photos/kept", "--wait")
-    drain(here)
-    receipt = here.cli("receipt", "get", "1").stdout.split(b".")[1]
-    left, = json.loads(base64.urlsafe_b64decode(receipt + b"=="))["replicas_may_remain"]
-    assert left.startswith("the store that was replaced")
-
-
-def test_a_two_way_link_to_release_0_2_is_checked_and_removed(old_peer):
-    here, there = old_peer
-    near, far = here.client(), there.client()
-    here.cli("link", "add", "photos", "dr", "--both")
-    put(near, "ours")
-    deleted = put(far, "theirs")
-    eventually(lambda: keys_of(near) == keys_of(far) == ["ours", "theirs"], timeout=120)
-    drain(here)
-    assert check(here) == {}
-    there.cli("job", "pause", "links")
-    far.delete_object(**deleted)
-    assert (check(here), keys_of(far)) == ({"withheld": 1}, ["ours"])
-    assert here.cli("link", "rm", "photos").stderr == b""
-    assert code(far.get_bucket_replication, **BUCKET) == "ReplicationConfigurationNotFoundError"

@@ -1,18 +1,14 @@
 """Goal: a cluster proves each chunk once, without sending its shards, and goes on after an outage and under another leader.
-Beside a server of release 0.7.0 it proves nothing, and promises only what the local groups give.
 """
 import glob
 import os
 import time
 
-import pytest
-
-from rig.cluster.cluster import Cluster, persist
+from rig.cluster.cluster import Cluster
 from rig.jobs import run_job
-from rig.releases.release import V0_7
 from rig.s3.multipart_calls import complete, create
 from rig.server import run_godwit
-from rig.storage.proofs import proof, put_all, with_packed_tables, zeroed_shards
+from rig.storage.proofs import proof, put_all
 from rig.storage.records import flip_before_the_drive, records
 from rig.util import MIB, blob, eventually
 
@@ -77,38 +73,3 @@ def test_no_server_completes_an_upload_whose_part_another_has_found_lost():
             refused = complete(m.raw(), *lost)
             assert refused.code == "InvalidPart" and b"upload it again" in refused.body, refused
         assert complete(c.raw(1), *whole).status == 200
-
-
-@pytest.mark.skipif(bool(V0_7.why_not()), reason=V0_7.why_not() or "")
-def test_zero_parity_is_mended_once_the_last_server_is_upgraded(tmp_path):
-    with Cluster(3, flags=["--ec", "6+2+2", "--scrub-interval", "0"], start=False) as c:
-        new, packed = c.members[0].program, with_packed_tables(tmp_path)
-        for m in c.members:
-            m.program, m.env = V0_7.program(), packed
-        c.start()
-        assert c.raw(0).request("PUT", "bkt").status == 200
-        put_all(c.members[0], "bkt", {"early": MIB})
-        first, _, last = c.members
-
-        def upgrade(member):
-            member.stop()
-            member.program = new
-            member.start()
-            c.settle()
-
-        upgrade(c.members[0])
-        upgrade(c.members[1])
-        persist(lambda: last.raw().put("bkt", "late", os.urandom(MIB)))
-        c.settle()
-        said = first.cli("status")
-        assert said.returncode == 0 and "Survives   1 drive failure" in said.stdout, said.stdout
-        assert "Proofs begin once all servers are upgraded." in said.stdout
-        forecast = first.raw().request("POST", path="/-/drives", query=[("drive", "0"), ("action", "forecast")])
-        assert b"global parity that has not been checked yet" in forecast.body, forecast
-        assert "may not run now" in first.cli("job", "run", "prover", "--wait").stderr
-        assert len(zeroed_shards(drives_of(*c.members))) == 4
-
-        upgrade(last)
-        eventually(lambda: not proof(first)["global_parity_unchecked"], timeout=90, every=0.5)
-        assert zeroed_shards(drives_of(*c.members)) == set()
-        eventually(lambda: first.status()["survives"]["drives"] == 3)

@@ -2,11 +2,8 @@
 the servers that they cannot cover."""
 import json
 
-import pytest
-
 from rig.cluster.cluster import ACCESS, SECRET, Cluster
 from rig.cluster.netlab import Lab
-from rig.releases.release import V0_2
 from rig.tracing import Trace, read_archive
 
 
@@ -55,25 +52,3 @@ def test_three_servers_and_then_one(tmp_path):
 
         c.start_all()
         t.wait_for('"notice":"back","server":3')
-
-
-@pytest.mark.skipif(V0_2.why_not() is not None, reason=str(V0_2.why_not()))
-def test_beside_a_server_of_the_release(tmp_path):
-    with Lab(loopback=True) as lab, Cluster(2, start=False, lab=lab) as c:
-        old, new = c.members
-        old.program = V0_2.program()
-        old.more = ["--bucket-metrics", "5"]
-        old.start()
-        new.start(old.peer_address, old.token())
-        with trace(new) as t:
-            t.wait_for("it runs an older release, so its requests are not shown")
-        assert "unknown, because it runs an older release" in new.cli("status").stdout
-        done = old.cli("trace")
-        assert done.returncode == 1 and "older release" in done.stderr
-
-        folders, missing, _ = support(new, tmp_path / "new.tar")
-        assert folders == {"server-2"} and "older release" in missing[0]
-        folders, missing, files = support(old, tmp_path / "old.tar")
-        assert folders == {"server-1"} and "older release" in missing[0]
-        assert "godwit_requests_total" in files["server-1/metrics.txt"]
-        assert json.loads(files["server-1/status.json"])["cluster"]["server"] == 1

@@ -15,7 +15,7 @@ from journey import chapters, stocktaking  # noqa: E402
 from journey.company import Company  # noqa: E402
 from model import peers  # noqa: E402
 from rig.cluster import netlab  # noqa: E402
-from rig.releases.release import RELEASES  # noqa: E402
+from rig.releases.release import LAST  # noqa: E402
 
 
 def live_through(c, month, chapter):
@@ -31,15 +31,14 @@ def live_through(c, month, chapter):
 
 
 def main():
-    previous = RELEASES[-1]
-    if obstacle := netlab.why_not() or previous.why_not():
+    if obstacle := netlab.why_not() or LAST.why_not():
         sys.exit(obstacle)
     if not peers.find("minio"):
         peers.install()
     minio = peers.find("minio") or sys.exit("minio is missing; conda-forge has it in minio-server")
-    programs = {name: previous.program(name) for name in chapters.THIS_BUILD}
+    programs = {name: LAST.program(name) for name in chapters.THIS_BUILD}
     folder = pathlib.Path(tempfile.mkdtemp(prefix="godwit-journey."))
-    print(f"The year begins with release {previous.name}, in {folder}.", flush=True)
+    print(f"The year begins with release {LAST.name}, in {folder}.", flush=True)
     with netlab.Lab() as lab:
         c = Company(lab, folder, programs, minio)
         for month, chapter in chapters.YEAR:

@@ -19,8 +19,7 @@ class Promise:
 
     @classmethod
     def of(cls, status: dict) -> "Promise":
-        """Releases up to 0.6.0 said only what the store survives, and users took that for service."""
-        numbers = status["survives"].get("keeps_writing", status["survives"])
+        numbers = status["survives"]["keeps_writing"]
         return cls(numbers["drives"], numbers["servers"])
 
     def includes(self, other: "Promise") -> bool:

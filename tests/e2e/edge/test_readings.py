@@ -23,7 +23,6 @@ from rig.edge import edge_at_store
 from rig.storage import power_cut
 from rig.edge import readers
 from rig.edge.edge_policy import give
-from rig.releases.release import V0_3
 from rig.server import GODWIT, environment
 from rig.util import eventually
 
@@ -756,16 +755,6 @@ def test_bad_options_are_explained(tmp_path, words, reason):
     done = subprocess.run([GODWIT, "readings", "s3://sensors/", *words.split()], cwd=tmp_path,
                           env=environment(), capture_output=True, text=True)
     assert (done.returncode, os.listdir(tmp_path)) == (2, []) and reason in done.stderr
-
-
-@pytest.mark.skipif(V0_3.why_not() is not None, reason=str(V0_3.why_not()))
-def test_a_folder_of_release_0_3_is_up_to_date(place):
-    place.put(gathered(1))
-    subprocess.run([V0_3.program(), *place.command("--output", place.folder)[1:]], env=place.env,
-                   check=True, timeout=120)
-    before = {path: (path.stat().st_ino, path.read_bytes()) for path in place.folder.iterdir()}
-    place.update()
-    assert {path: (path.stat().st_ino, path.read_bytes()) for path in place.folder.iterdir()} == before
 
 
 def test_a_prefix_without_a_gather_rule_is_named(store, tmp_path):

@@ -11,13 +11,12 @@ import time
 import pytest
 
 from rig import util
-from rig.edge import edge_agent, edge_at_store
+from rig.edge import edge_at_store
 from rig.edge.boots import new_boot, restart
 from rig.edge.edge_mqtt import Broker
 from rig.edge.edge_policy import give
-from rig.edge.fetching import fetch, keep, trigger
+from rig.edge.fetching import fetch, trigger
 from rig.edge.skip_clock import SkipClock
-from rig.releases.release import V0_6
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
@@ -135,25 +134,6 @@ def test_only_the_times_of_the_devices_own_clock_are_corrected(make_device, tmp_
     for later_s in 0, 1000:
         d.give(name_at(begin_s + named_s + later_s), b"x")
     assert is_about(fetch_seconds(d, begin_s - 900, begin_s + 900)["delivered"], [[begin_s, begin_s + 10]])
-
-
-@pytest.mark.slow
-@pytest.mark.skipif(bool(V0_6.why_not()), reason=V0_6.why_not() or "")
-def test_the_last_release_opens_a_ring_with_declared_times_and_gets_no_such_rule(store, make_device, monkeypatch, begin_s):
-    d = declare(make_device())
-    clips = {name_at(begin_s + 10 * n): util.blob(size, str(n)) for n, size in enumerate([10, 200000, 10])}
-    for name, body in clips.items():
-        d.give(name, body)
-    keep(d).stop()
-    monkeypatch.setattr(edge_agent, "EDGE", V0_6.program("godwit-edge"))
-    d.start()
-    d.flush()
-    fetch(d).done()
-    d.proper(clips)
-    rule = json.dumps({"keep": [{"size": "64MiB", "length": "1s"}]}).encode()
-    reply = store.raw().request("POST", path="/-/devices/policy", query={"name": d.name}, body=rule)
-    assert reply.status == 400 and b"too old for start" in reply.body
-    assert d.status()["kept_damaged_objects"] == 0
 
 
 def test_a_trigger_waits_for_the_upload_of_a_camera_that_was_quiet(make_device, tmp_path):

@@ -1,7 +1,7 @@
 """Goal: the store passes requests for recordings on to the right devices, tells how far they
-are, and believes a device only about itself. No older agent or server gets a keep rule.
+are, and believes a device only about itself.
 
-Method: devices that speak the protocol from Python, and the programs of release 0.5.0.
+Method: devices that speak the protocol from Python.
 """
 import base64
 import hashlib
@@ -17,11 +17,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from rig import ROOT
 from rig.access.people import document, statement
-from rig.cluster.cluster import Cluster
-from rig.cluster.netlab import Lab
 from rig.edge import edge_agent
 from rig.edge.edge_device import AGE, STORED, Device, Item, tls_server
-from rig.releases.release import V0_5
 from rig.s3.s3http import S3
 from rig.storage.damage import alarms
 from rig.util import eventually
@@ -29,7 +26,6 @@ from rig.util import eventually
 KEEP = {"keep": [{"prefix": "cam/", "size": "1GiB"}]}
 PERIOD = {"since_ms": 1000, "until_ms": 9000}
 FETCHES = "devices/fetches"
-needs_release = pytest.mark.skipif(V0_5.why_not() is not None, reason=str(V0_5.why_not()))
 
 
 class Api:
@@ -242,55 +238,6 @@ def test_a_device_that_goes_back_to_an_older_agent_delivers_nothing(api, keeper)
     api("POST", "devices/policy", {}, name="tram")
     assert "first update it on tram" in api("POST", "devices/policy", KEEP, 400, name="tram")
     api("DELETE", "devices", name="tram")
-
-
-@needs_release
-@pytest.mark.slow
-def test_an_older_agent_is_refused_by_name_or_held_back(store, api, tmp_path, monkeypatch):
-    monkeypatch.setattr(edge_agent, "EDGE", V0_5.program("godwit-edge"))
-    api.group("keepers", KEEP)
-    api.group("plain", {})
-    for code in (api("POST", "devices/groups/code", name="keepers", limit="1"),
-                 api("POST", "devices", {"name": "keepers-1", "group": "keepers"})):
-        out = edge_agent.enroll(tmp_path / code["name"], store.endpoint, code["code"])
-        assert out.returncode != 0 and "keepers-" in out.stderr and "too old" in out.stderr, out.stderr
-    old = edge_agent.Device(tmp_path, store)
-    try:
-        eventually(lambda: api("GET", "devices", name=old.name)["devices"][0]["report"])
-        api("POST", "devices/move", name=old.name, group="plain")
-        for path, body, query in [("/policy", KEEP, {"name": old.name}), ("/policy", {"merge": KEEP}, {"all": "true"}),
-                                  ("/policy", KEEP, {"group": "plain"}), ("", {"name": old.name, "group": "keepers"}, {}),
-                                  ("/move", None, {"name": old.name, "group": "keepers"})]:
-            assert f"first update it on {old.name}" in api("POST", "devices" + path, body, 400, **query)
-        assert f"{old.name} is too old" in api.fetch(412, device=old.name)
-
-        old.stop()  # Between an enrolment and its first report, the store does not know the agent.
-        assert edge_agent.enroll(old.data, old.url, old.code()).returncode == 0
-        api("POST", "devices/policy", KEEP, name=old.name)
-        old.start()
-        for name, size in ("cam/large", 1 << 20), ("cam/small", 1):
-            old.give(name, os.urandom(size))
-            out = old.command("flush")
-            assert out.returncode != 0 and "too old" in out.stderr, out.stderr
-        eventually(lambda: "device-cannot-keep" in api.alarms_of(old.name), every=0.5)
-        assert not old.versions()
-        api("POST", "devices/policy", {}, name=old.name)
-        old.flush()
-        assert len(old.versions()) == 2
-    finally:
-        old.kill()
-
-
-@needs_release
-@pytest.mark.slow
-def test_a_cluster_with_an_older_server_says_why_it_refuses():
-    with Lab(loopback=True) as lab, Cluster(2, start=False, lab=lab) as c:
-        c.members[0].program = V0_5.program()
-        c.start()
-        api = Api(c.members[1].raw())
-        assert "upgrade all servers" in api.fetch(412, device="car")
-        for body in KEEP, {"merge": KEEP}:
-            assert "keep: upgrade all servers" in api("POST", "devices/policy", body, 412, all="true")
 
 
 def test_a_restore_names_the_requests_that_it_undoes(store, api, keeper, tmp_path):

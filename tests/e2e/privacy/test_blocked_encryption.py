@@ -1,19 +1,12 @@
-"""Goal: a bucket that blocks SSE-C refuses it in every kind of write, and nothing else. Servers
-and sites of release 0.4.0 never lose the bucket's default encryption over that setting. An empty
+"""Goal: a bucket that blocks SSE-C refuses it in every kind of write, and nothing else. An empty
 encryption context is accepted."""
-import contextlib
 
 import pytest
 
-from rig.cluster.cluster import Cluster
-from rig.cluster.netlab import Lab
-from rig.releases.release import V0_4
 from rig.remotes.linked import Linked, keys_of, versioned
-from rig.remotes.private_stores import Private
 from rig.s3.raw_requests import post_form
 from rig.s3.s3http import b64
 from rig.s3.tasks import link
-from rig.server import GODWIT
 from rig.util import content_md5, eventually, refused
 
 SSE = "x-amz-server-side-encryption"
@@ -21,7 +14,6 @@ KEY = b"k" * 32
 OWN_KEY = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": KEY}
 OWN_KEY_HEADERS = {f"{SSE}-customer-algorithm": "AES256", f"{SSE}-customer-key": b64(KEY),
                    f"{SSE}-customer-key-MD5": content_md5(KEY)}
-needs_release = pytest.mark.skipif(V0_4.why_not() is not None, reason=str(V0_4.why_not()))
 
 
 def block(raw, bucket, kind="SSE-C"):
@@ -87,46 +79,6 @@ def test_a_replica_is_refused():
         assert pair.here.raw().put("linked", "k", b"x", OWN_KEY_HEADERS).status == 200
         eventually(lambda: "BlockedEncryptionTypes" in str(pair.state("linked")))
         assert keys_of(pair.far, "linked") == []
-
-
-@needs_release
-def test_a_cluster_accepts_a_block_once_all_servers_enforce_it():
-    with Lab(loopback=True) as lab, Cluster(2, start=False, lab=lab) as c:
-        old, new = c.members
-        old.program = V0_4.program()
-        c.start()
-        assert new.raw().request("PUT", "mixed").status == 200
-        assert block(new.raw(), "mixed").status in (501, 503)
-        eventually(lambda: b"upgrade all servers" in block(new.raw(), "mixed").body)
-        assert block(new.raw(), "mixed", "NONE").status == 200
-        assert blocked(old.raw(), "mixed") is None  # A read waits for the change to arrive.
-        assert old.raw().put("mixed", "k", b"x").headers[SSE] == "AES256"
-        old.stop()
-        old.program = GODWIT
-        old.start()
-        eventually(lambda: block(new.raw(), "mixed").status == 200, 60)
-        assert blocked(old.raw(), "mixed") == "SSE-C"
-        assert old.raw().put("mixed", "k", b"x", OWN_KEY_HEADERS).status == 403
-
-
-@needs_release
-def test_an_older_site_keeps_encrypting_and_is_named_until_it_blocks():
-    def troubles():
-        return "".join(site["trouble"] for site in new.ask("site", "ls")["sites"])
-
-    with contextlib.closing(Private()) as new, contextlib.closing(Private(program=V0_4.program())) as old:
-        new.run(*old.as_site(), "--remote-ca", old.tls_ca)
-        new.versioned("shared")
-        assert block(new.raw(), "shared").status == 200
-        eventually(lambda: old.raw().request("GET", "shared", query={"encryption": ""}).status == 200)
-        assert old.raw().put("shared", "default", b"x").headers[SSE] == "AES256"
-        eventually(lambda: "bucket shared: SSE-C is not blocked" in troubles())
-        assert old.raw().put("shared", "accepted", b"x", OWN_KEY_HEADERS).status == 200
-        eventually(lambda: new.raw().get("shared", "accepted", OWN_KEY_HEADERS).body == b"x")
-        old.program = None
-        old.restart()
-        assert old.raw().put("shared", "k", b"x", OWN_KEY_HEADERS).status == 403
-        eventually(lambda: troubles() == "")
 
 
 @pytest.mark.parametrize("context, status", [

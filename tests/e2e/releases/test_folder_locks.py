@@ -1,4 +1,4 @@
-"""Goal: only one server or agent uses a data folder, whichever of them is of release 0.7.0, and a
+"""Goal: only one server or agent uses a data folder, whichever of them is of the last release, and a
 script's `flock DATA COMMAND` meets none of their locks.
 
 Method: the present programs, those of the release, and flock of util-linux."""
@@ -12,12 +12,12 @@ import pytest
 from rig import server
 from rig.edge import edge_agent
 from rig.ports import free_port
-from rig.releases.release import V0_7
+from rig.releases.release import LAST
 from rig.util import run
 
 make_agent = edge_agent.make_agent  # a fixture
 GODWIT, EDGE = server.GODWIT, edge_agent.EDGE
-needs_release = pytest.mark.skipif(bool(V0_7.why_not()), reason=V0_7.why_not() or "")
+needs_release = pytest.mark.skipif(bool(LAST.why_not()), reason=LAST.why_not() or "")
 TAKEN = "another godwit server uses this folder"
 
 
@@ -43,7 +43,7 @@ def test_jobs_under_flock_run_beside_a_server_and_without_it(make_server, tmp_pa
     s = make_server()
     under_flock(s.data, GODWIT, "catalogue", "backup", "--output", str(tmp_path / "first"))
     assert s.stop() == 0
-    os.unlink(f"{s.data}/lock")  # Even then, the script is not taken for a server of 0.7.0.
+    os.unlink(f"{s.data}/lock")  # Even then, the script is not taken for a server.
     assert json.loads(under_flock(s.data, GODWIT, "diagnose", "--json"))["state"] == "stopped"
     under_flock(s.data, GODWIT, "catalogue", "backup", "--output", str(tmp_path / "second"))
     assert (tmp_path / "first").exists() and (tmp_path / "second").exists()
@@ -64,18 +64,18 @@ def test_jobs_under_flock_run_beside_an_agent_and_it_starts_beside_them(make_age
 @needs_release
 def test_a_server_keeps_the_release_out(make_server):
     s = make_server()
-    assert TAKEN in second_server(V0_7.program(), s)
-    assert TAKEN in refusal(V0_7.program(), "verify", "--data", s.data)
+    assert TAKEN in second_server(LAST.program(), s)
+    assert TAKEN in refusal(LAST.program(), "verify", "--data", s.data)
 
 
 @needs_release
 def test_an_agent_keeps_the_release_out(make_agent):
-    assert "in use by another process" in second_agent(V0_7.program("godwit-edge"), make_agent())
+    assert "in use by another process" in second_agent(LAST.program("godwit-edge"), make_agent())
 
 
 @needs_release
 def test_a_server_of_the_release_keeps_the_present_one_out_even_without_its_lock_file(make_server, monkeypatch):
-    monkeypatch.setattr(server, "GODWIT", V0_7.program())
+    monkeypatch.setattr(server, "GODWIT", LAST.program())
     s = make_server()
     assert TAKEN in second_server(GODWIT, s)
     os.unlink(f"{s.data}/lock")
@@ -86,7 +86,7 @@ def test_a_server_of_the_release_keeps_the_present_one_out_even_without_its_lock
 
 @needs_release
 def test_an_agent_of_the_release_keeps_the_present_one_out_even_without_its_lock_file(make_agent, monkeypatch):
-    monkeypatch.setattr(edge_agent, "EDGE", V0_7.program("godwit-edge"))
+    monkeypatch.setattr(edge_agent, "EDGE", LAST.program("godwit-edge"))
     a = make_agent()
     assert "in use by another process" in second_agent(EDGE, a)
     os.unlink(f"{a.data}/lock")

@@ -9,10 +9,8 @@ import os
 
 import pytest
 
-from rig.cluster.cluster import Cluster
-from rig.cluster.netlab import Lab
 from rig.cut_line import CutLine
-from rig.releases.release import V0_3, V0_4
+from rig.releases.release import V0_3
 from rig.server import Server
 from rig.util import eventually
 
@@ -92,28 +90,3 @@ def test_the_first_contact_must_agree_with_what_was_sent(world, request):
     assert s3.get_object(Bucket="tiered", Key="k")["ContentLength"] == 300_000
     line.lead_to(empty.port)
     assert "its bucket is new" in says("link", "check", "linked")
-
-
-def test_a_remote_is_changed_and_accepted_beside_a_server_of_0_4(request):
-    """That release does not know the option by which a write names what it has read."""
-    there, empty = Server(env=KEYS), Server(env=KEYS)
-    request.addfinalizer(there.close)
-    request.addfinalizer(empty.close)
-    with Lab(loopback=True) as lab, Cluster(2, start=False, lab=lab) as c:
-        old, new = c.members
-        old.program = V0_4.program()
-        c.start()
-
-        def run(server, *words):
-            done = server.cli("remote", *words)
-            assert done.returncode == 0, done.stderr
-            return done.stdout
-
-        with open(there.data + "/secret", "w") as file:
-            file.write(KEYS["GODWIT_SECRET_ACCESS_KEY"])
-        run(new, "add", "far", "--url", f"http://127.0.0.1:{there.port}",
-            "--access-key", KEYS["GODWIT_ACCESS_KEY_ID"], "--secret-file", file.name)
-        run(old, "accept", "far")
-        run(new, "add", "far", "--url", f"http://127.0.0.1:{empty.port}")
-        run(new, "accept", "far")
-        assert f":{empty.port}" in run(old, "ls", "--json")

@@ -13,7 +13,7 @@ from rig.releases.release import V0_7
 from rig.server import run_godwit
 from rig.storage.mistakes import assert_has, status
 from rig.storage.proofs import proof, put_all, upload_part, with_packed_tables, zeroed_shards
-from rig.util import MIB, blob, eventually, run
+from rig.util import MIB, blob, eventually
 
 pytestmark = pytest.mark.skipif(bool(V0_7.why_not()), reason=V0_7.why_not() or "")
 
@@ -77,11 +77,3 @@ def test_the_check_repeats_after_a_restore(old_store, tmp_path):
     await_the_check(s.start())
     assert s.metrics()["godwit_shards_wrong_total"] == 6
     assert proof(s)["proved_ms"] == 0
-
-
-def test_the_release_cannot_write_behind_the_check(old_store):
-    s, _ = old_store
-    await_the_check(s.start())
-    s.stop()
-    refused = run(V0_7.program(), *s.command()[1:], check=False, timeout=30)
-    assert refused.returncode != 0 and "format 17 is not known" in refused.stdout

@@ -15,10 +15,8 @@ from model.machines import Shell
 from rig import server
 from rig.edge import edge_device
 from rig.edge.edge_agent import Device, versioned_bucket
-from rig.releases.release import V0_5
 from rig.remotes import disguises
 from rig.util import eventually, same_clock
-from rig.wall_clock import WallClock
 
 MIB = 1 << 20
 BUCKET = {"Bucket": "sensors"}
@@ -190,21 +188,3 @@ def test_recordings_reach_a_real_store(scene, tmp_path, make, program):
             assert scene.first_attempt(scene.record(size)) == ""
         assert sorted(peer.contents("sensors")) == sorted(contents(scene.here.boto))
         scene.assert_check_finds_nothing(2)
-
-
-@pytest.mark.skipif(V0_5.why_not() is not None, reason=str(V0_5.why_not()))
-def test_what_failed_in_0_5_goes_out_after_the_upgrade_of_its_source_alone(monkeypatch, request):
-    monkeypatch.setattr(server, "GODWIT", V0_5.program())
-    scene = request.getfixturevalue("scene")
-    there, _ = scene.link_to_godwit()
-    assert "EntityTooSmall" in scene.first_attempt(key := scene.record(9 * MIB))
-    scene.here.stop()
-    monkeypatch.undo()
-    clock = WallClock(scene.folder)
-    clock.set(-600)  # The next retry is then as far away as after many failures.
-    scene.here.env |= clock.env()
-    scene.here.start()
-    eventually(lambda: scene.status(key) == "COMPLETED", timeout=120)
-    clock.set(0)
-    scene.assert_replicated(there)
-    assert versions(there) == versions(scene.here.boto)

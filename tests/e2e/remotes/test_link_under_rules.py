@@ -5,8 +5,6 @@ import json
 
 import pytest
 
-from rig import server
-from rig.releases.release import V0_4
 from rig.remotes.linked import Linked, keys_of, versioned
 from rig.util import MIB, eventually
 
@@ -28,21 +26,6 @@ def test_replication_goes_on(retention, tmp_path):
     with Linked() as pair:
         link_then_lock_and_put(pair, retention, tmp_path)
         assert keys_of(pair.far, "data") == ["later"]
-
-
-@pytest.mark.skipif(V0_4.why_not() is not None, reason=str(V0_4.why_not()))
-def test_a_link_that_a_release_has_stopped_is_named_and_can_be_resumed(tmp_path, monkeypatch):
-    monkeypatch.setattr(server, "GODWIT", V0_4.program())
-    with Linked() as pair:
-        link_then_lock_and_put(pair, LOCKS[1], tmp_path)
-        assert keys_of(pair.far, "data") == []
-        monkeypatch.undo()
-        pair.here.restart()
-        eventually(lambda: b"repeat godwit link add" in pair.here.cli("status", check=False).stdout)
-        pair.here.cli("link", "add", "data", "dr")
-        pair.here.cli("link", "check", "data")
-        eventually(lambda: keys_of(pair.far, "data") == ["later"])
-        assert pair.state("data")["failed"] == 0
 
 
 @pytest.fixture(scope="module")

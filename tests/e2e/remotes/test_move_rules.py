@@ -12,7 +12,7 @@ import pytest
 from rig import server
 from rig.edge.edge_device import tls_server
 from rig.jobs import run_job
-from rig.releases.release import V0_6
+from rig.releases.release import LAST
 from rig.storage.mistakes import alarms
 from rig.util import eventually
 
@@ -107,7 +107,7 @@ def locks(store):
     return {key: (head.get("ObjectLockLegalHoldStatus") == "ON", str(head.get("ObjectLockRetainUntilDate"))[:19]) for key, head in heads.items()}
 
 
-@pytest.mark.parametrize("release", [None, V0_6], ids=["present", "0.6.0"])
+@pytest.mark.parametrize("release", [None, LAST], ids=["present", "last"])
 def test_older_objects_arrive_and_their_locks_end_with_the_copied_rules(release, monkeypatch, tmp_path):
     with contextlib.ExitStack() as stack:
         if release:
@@ -134,14 +134,12 @@ def test_older_objects_arrive_and_their_locks_end_with_the_copied_rules(release,
         run(new, "move start old clips --rules")
         await_pass(new)
         run(new, "move cutover old --frozen")
-        before = locks(old)
-        assert locks(new) == before
+        assert locks(new) == locks(old)
         assert new.raw().request("PUT", "clips", "aimless", body=b"1").status >= 400
 
         for store in old, new:
             run(store, "policy rm clips")
-        # Release 0.6.0 cannot tell whether a rule's minimum hides a retention of the version.
-        assert locks(new) == {**locks(old), **({"books/older": before["books/older"]} if release else {})}
+        assert locks(new) == locks(old)
 
 
 @pytest.mark.parametrize("change", ["rules", "hold"])

@@ -12,7 +12,6 @@ import re
 
 import pytest
 
-from rig.releases.release import V0_4
 from rig.remotes import disguises
 from rig.server import Server
 from rig.util import eventually
@@ -127,37 +126,6 @@ def test_a_store_that_only_calls_itself_minio_confirms_nothing(t):
     t.link()
     t.put("k")
     assert "has not kept the version id" in t.settle()
-
-
-class Upgraded(Server):
-    old = True
-
-    def command(self, *more):
-        words = super().command(*more)
-        return [V0_4.program(), *words[1:]] if self.old else words
-
-
-@pytest.mark.skipif(V0_4.why_not() is not None, reason=str(V0_4.why_not()))
-def test_the_replicas_of_an_earlier_release_are_found_again(stores):
-    """That release has sent plain replicas through the proxy, and MinIO's without it."""
-    with contextlib.closing(Upgraded()) as here, contextlib.ExitStack() as stack:
-        here.s3, sent = here.client(), []
-        for disguise, name in (disguises.Minio, "MinIO"), (disguises.Minio, "nginx"), (disguises.Aws, "AmazonS3"):
-            t = stack.enter_context(Trial(here, stores[1]))
-            relay = t.add(disguise, server=name)
-            t.link()
-            t.put("kept")
-            sent.append((t, relay, t.put("erased")))
-            assert not t.settle()
-        here.stop()
-        here.old = False
-        for _, relay, _ in sent:
-            relay.headers["server"] = "nginx"
-        here.start()
-        for t, _, version in sent:
-            t.erase("erased", version)
-            here.cli("link", "check", t.name)
-            assert not t.settle() and t.replicas() == ["kept"]
 
 
 def test_a_new_date_makes_another_bucket_only_if_the_contents_are_gone(t):

@@ -10,7 +10,6 @@ import pytest
 
 from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
 from rig.cut_line import CutLine
-from rig.releases.release import V0_4
 from rig.remotes.link_ends import restore
 from rig.remotes.site_group import Site, wait_until_synced
 from rig.server import Server
@@ -202,43 +201,3 @@ def test_an_alarm_lasts_while_a_rotation_waits_for_a_site_that_is_down(sites):
     wait_until_synced(a, b)
     eventually(lambda: "site-keys-not-rotated" not in alarms(a.server), timeout=120)
     assert "OK" not in {answer(site.server, keys) for site in (a, b) for keys in known}
-
-
-class ReleasedServer(Server):
-    upgraded = False
-
-    def command(self, *more):
-        present, *arguments = super().command(*more)
-        return [present if self.upgraded else V0_4.program(), *arguments]
-
-
-@pytest.mark.skipif(bool(V0_4.why_not()), reason="release 0.4.0 cannot be built")
-def test_a_site_of_release_0_4_replicates_and_gains_the_rest_by_its_upgrade(sites, tmp_path):
-    a, b, _ = sites
-    with contextlib.closing(ReleasedServer()) as server:
-        old = Site(server)
-        add_user(server, "keya")  # a copy of what the group has revoked
-        leave(b, a)
-        old.join(a)
-        wait_until_synced(a, old)
-        assert answers("keya", a, old) == {GONE}
-        b.join(a)
-        for site, option, result in ((a, "--attach", "OK"), (old, "--detach", DENIED)):
-            site.cli("user", "policy", "/righta", option, "readwrite")
-            wait_until_synced(a, b, old)
-            assert answers("righta", a, b, old) == {result}
-        known = site_keys(b)
-        leave(b)
-        eventually(lambda: "site-keys-not-rotated" in alarms(a.server), timeout=120)
-        old.cli("group", "add", "staff", "membera")
-        wait_until_synced(a, old)
-        assert answers("membera", a, old) == {"OK"}
-
-        old.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
-        with apart(a, old):
-            old.cli("key", "rm", "BACKA")
-            server.upgraded = True
-            restore(server, tmp_path / "backup")
-        assert answers("backa", a, old) == {GONE}
-        assert "OK" not in {answer(site.server, keys) for site in (a, old) for keys in known}
-        old.line.close()

@@ -10,7 +10,6 @@ import pytest
 
 from rig import server
 from rig.access.revoking import GONE, add_user, answer, iam, keys_of
-from rig.releases.release import V0_5
 from rig.remotes.site_group import Site, wait_until_synced
 from rig.s3.s3http import S3
 from rig.util import eventually
@@ -170,29 +169,3 @@ def test_an_erasure_names_the_site_that_it_cannot_ask(sites):
     with cut_off(a, b):
         left = left_by_erasure(a)
     assert (left["devices_not_counted_at"], left["unreachable_sites"]) == ([b.url], 1)
-
-
-@pytest.mark.skipif(bool(V0_5.why_not()), reason="release 0.5.0 cannot be built")
-def test_a_site_of_release_0_5_shares_everything_else(sites, monkeypatch):
-    a, b = sites
-    monkeypatch.setattr(server, "GODWIT", V0_5.program())
-    with new_site() as old:
-        monkeypatch.undo()
-        assert b"upgrade the joining cluster" in old.join(a, check=False).stderr
-        leave(a, b)
-        assert b"upgrade the server" in old.join(a, "--share-rules", check=False).stderr
-        old.join(a)
-        wait_until_synced(a, old)
-        assert b"must be upgraded" in a.cli("site", "share-rules", check=False).stderr
-        assert old.url in set_rules(a, only("/ann"), HOLD)
-        for site, name in (old, "ann"), (a, "bob"):
-            iam(site.server).update_user(UserName=name, NewUserName=name + "2")
-        wait_until_synced(a, old)
-        assert {answer(site.server, keys_of(name)) for site in (a, old) for name in ("ann", "bob")} == {"OK"}
-        assert (rules_of(a), rules_of(old)) == ([only("/ann2"), HOLD], None)
-        for status in "ON", "OFF":
-            eventually(lambda: old.s3.head_object(Bucket="bkt", Key="letter").get("ObjectLockLegalHoldStatus") == status,
-                       timeout=120)
-            a.cli("policy", "rm", "bkt")
-        left = left_by_erasure(a)
-        assert (left["devices_not_counted_at"], left["unreachable_sites"]) == ([old.url], 0)

@@ -8,7 +8,7 @@ import pytest
 
 from rig import server
 from rig.jobs import run_job
-from rig.releases.release import V0_6
+from rig.releases.release import LAST
 from rig.remotes.site_group import Site, wait_until_synced
 from rig.storage.mistakes import alarms
 from rig.util import eventually
@@ -196,9 +196,9 @@ def test_a_site_that_leaves_names_its_waiting_erasures_and_the_locks_that_stay(s
     assert hold() != "ON"
 
 
-@pytest.mark.skipif(bool(V0_6.why_not()), reason="release 0.6.0 cannot be built")
-def test_expiry_waits_for_a_site_of_release_0_6(monkeypatch):
-    monkeypatch.setattr(server, "GODWIT", V0_6.program())
+@pytest.mark.skipif(bool(LAST.why_not()), reason=LAST.why_not() or "")
+def test_expiry_waits_for_a_site_of_the_last_release(monkeypatch):
+    monkeypatch.setattr(server, "GODWIT", LAST.program())
     with new_site() as old:
         monkeypatch.undo()
         with new_site() as new:

@@ -11,8 +11,7 @@ def use_key_command(w, server):
         return
     w.shell.write("root.key", "5a" * 32)
     server.options["master-key-command"] = "cat root.key"
-    if "--master-key-check" in server.ask("server --help").out:  # earlier releases can be tested too
-        server.options["master-key-check"] = "2s"
+    server.options["master-key-check"] = "2s"
 
 
 @step("kms root rotate", weight=2)

@@ -77,10 +77,9 @@ def look(w, server):
     metrics = server.get("-/metrics", keys=ANONYMOUS).body.decode()
     diagnosis = diagnose(w, server)
     well = {"status": status.ok, "health": health["state"] == "ok", "diagnose": diagnosis["state"] == "well"}
-    if "godwit_findings" in metrics:  # earlier releases can be tested too
-        advice = metric(metrics, 'godwit_findings{severity="advice"}')
-        well["metrics"] = metric(metrics, "godwit_findings") == advice
-        well["health"] |= health["state"] == "warning" and advice > 0 and well["metrics"]
+    advice = metric(metrics, 'godwit_findings{severity="advice"}')
+    well["metrics"] = metric(metrics, "godwit_findings") == advice
+    well["health"] |= health["state"] == "warning" and advice > 0 and well["metrics"]
     return View(
         well=well,
         ready={"/-/ready": server.is_ready(), "godwit_ready": metric(metrics, "godwit_ready") == 1},

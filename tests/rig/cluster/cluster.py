@@ -22,7 +22,6 @@ import urllib.error
 import urllib.request
 
 from rig.cluster import netlab
-from rig.releases import release
 from rig import server as server_module
 from rig.cluster.history import Load
 from rig.s3.s3http import S3
@@ -148,9 +147,6 @@ class Member:
     def stop(self):
         """SIGTERM; the server must end well."""
         status = self.process.term(60)
-        if release.aborted_at_stop(self.program, status, self.log()):  # Other threads may log after the abort.
-            self.host.processes.remove(self.process)
-            return
         assert status == 0, f"{self} ended with {status}:\n{self.log()}"
 
     def freeze(self):

@@ -23,12 +23,10 @@ PAUSE = 0.05
 
 class Balancer:
     """Sends requests to servers that say they are ready, and asks them again
-    ten times a second. With @repeats it sends what gets a 503 to the next one,
-    too, as nginx does with "proxy_next_upstream http_503"."""
+    ten times a second."""
 
-    def __init__(self, members: list[Member], repeats: bool = False) -> None:
+    def __init__(self, members: list[Member]) -> None:
         self.members = members
-        self.repeats = repeats
         self.ready = dict.fromkeys(members, True)
         self.ending = threading.Event()
         self.done = 0
@@ -80,21 +78,18 @@ class Balancer:
     def _ask(self, wires: dict[Member, Wire], at: int, method: str, path: str,
              body: bytes) -> Reply | None:
         """What was never sent goes to the next server."""
-        reply = None
         for member in self._order(at):
             wire = wires[member]
             if wire.sock and select.select([wire.sock], [], [], 0)[0]:
                 wire.close()  # the server did, long ago
             try:
-                reply = wire.request(member.address, method, path, body=body)
+                return wire.request(member.address, method, path, body=body)
             except NotSent:
                 continue
             except Cut as why:
                 self.failed.append((method, str(member), str(why)))
                 return None
-            if reply.status != 503 or not self.repeats:
-                break
-        return reply
+        return None
 
     def _order(self, at: int) -> Iterator[Member]:
         """Those that are ready when their turn comes."""

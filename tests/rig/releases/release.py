@@ -1,7 +1,8 @@
 """The programs of each release, built from its commit once and then kept.
 
-That needs the commit, which a shallow clone has not, and for release 0.1.0 libraft 0.15
-of Debian 12. Tests take a build without optimization, which compiles in half the time.
+That needs the commit, which a shallow clone has not. Tests take a build without optimization,
+which compiles in half the time. They run only the last release's programs, and the agent of 0.1.0.
+What the other releases stored is in tests/golden.
 """
 from __future__ import annotations
 
@@ -9,7 +10,6 @@ import dataclasses
 import fcntl
 import os
 import shutil
-import signal
 import subprocess
 import tempfile
 
@@ -18,9 +18,6 @@ from rig.server import environment
 
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME")
                      or os.path.expanduser("~/.cache"), "godwit")
-# A fault of release 0.1.0: a request that arrives just as a stop ends makes
-# libmicrohttpd abort the process. All that was acknowledged is durable by then.
-ABORTS_AT_STOP = "MHD_stop_daemon() called while we have suspended connections"
 # Settings of a make that runs the tests are not those of the release.
 OF_MAKE = ("MAKEFLAGS", "MFLAGS", "MAKELEVEL", "MAKEOVERRIDES")
 
@@ -41,8 +38,6 @@ class Release:
 
     def why_not(self) -> str | None:
         """Why the release cannot run here, or None."""
-        if self is V0_1 and not _succeeds("pkg-config", "--max-version=0.15.99", "raft"):
-            return "libraft-dev 0.15 (Debian 12) is missing"
         if not _succeeds("git", "cat-file", "-e", f"{self.commit}^{{commit}}"):
             return f"the clone has no commit {self.commit}: git fetch --unshallow"
         return None
@@ -68,6 +63,7 @@ V0_6 = Release("0.6.0", "2f23eae3", 12)
 V0_7 = Release("0.7.0", "f2fab0c0", 13)
 V0_8 = Release("0.8.0", "657491358", 14)
 RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8)
+LAST = RELEASES[-1]
 
 
 def _build(commit: str, target: str, optimization: str, path: str) -> None:
@@ -86,9 +82,3 @@ def _build(commit: str, target: str, optimization: str, path: str) -> None:
         assert done.returncode == 0, done.stderr[-4000:]
         shutil.copy(os.path.join(folder, target), path + ".new")
         os.rename(path + ".new", path)
-
-
-def aborted_at_stop(path: str, status: int | None, log: str) -> bool:
-    """Is the program at @path release 0.1.0, and did it end by that fault?"""
-    return (path.startswith(os.path.join(CACHE, V0_1.commit))
-            and status == -signal.SIGABRT and ABORTS_AT_STOP in log)

@@ -17,16 +17,11 @@ def certificate_flags(folder, root, *chain):
 
 
 class Private(Server):
-    def __init__(self, *flags, program=None, env=None):
+    def __init__(self, *flags, env=None):
         data = scratch()
-        self.program = program
         super().__init__(data, ["--tls", "auto", *flags], env, tls_ca=data + "/identity/ca.crt")
         self.own_data = True
         self.s3 = self.client()
-
-    def command(self, *more):
-        words = super().command(*more)
-        return [self.program or words[0], *words[1:]]
 
     def run(self, *words, check=True):
         """Runs the command line against this store, and returns all that it printed."""
