@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/files/fs.h"
 #include "base/threads/latch.h"
+#include "meta/format.h"
 #include "meta/tables/registry/command_cluster.h"
 #include "tests/lib/link_proxy.h"
 #include "tests/lib/member_world.h"
