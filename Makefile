@@ -51,8 +51,8 @@ LIBS_crypto := -lssl -lcrypto -lisal -lxxhash -largon2
 LIBS_erasure := -lisal
 LIBS_object := -lzstd
 LIBS_meta := -lsqlite3
-LIBS_client := -lcurl -lssl -lcrypto -lexpat
-LIBS_gateway := -lmicrohttpd -lgnutls -lldap -llber
+LIBS_client := -lcurl -lssl -lcrypto -lexpat -linih
+LIBS_gateway := -lmicrohttpd -lgnutls -lldap -llber -larchive
 LIBS_edge-agent := -lzstd -lz
 # Arch keeps mbedtls 3 beside version 4, in folders that a cross compiler must not use.
 ifneq ($(and $(filter cc gcc clang,$(CC)),$(wildcard /usr/include/mbedtls3)),)

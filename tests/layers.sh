@@ -48,6 +48,8 @@ judge() {
         house("^cmocka\\.h$", "test")
         house("^curl/", "client")
         house("^(ldap|lber)\\.h$", "gateway")
+        house("^archive(_entry)?\\.h$", "gateway")
+        house("^ini\\.h$", "client")
         house("^argon2\\.h$", "crypto")
         house("^(librdkafka|rabbitmq-c|nats|hiredis|postgresql)/", "events")
         house("^(amqp[a-z_]*|mosquitto|mqtt_protocol)\\.h$", "events")
