@@ -208,7 +208,7 @@ $(foreach f,$(FOLDERS),$(eval $(call folder_rules,$(f))))
 
 # The agent's crypto: what is portable in crypto/, over mbedtls instead of
 # libcrypto. Only the agent links it, and the tests of the same files once more.
-MBED := tls/pki_token prim_hkdf $(addprefix seal/,hpke bech32 chunks seal_key seal_name seal age)
+MBED := base64 tls/pki_token prim_hkdf $(addprefix seal/,hpke bech32 chunks seal_key seal_name seal age)
 $(B)/libcrypto_mbed.a: $(call objs,crypto/mbed) $(MBED:%=$(B)/crypto/%.o)
 	@rm -f $@
 	$(Q)ar rcs $@ $^
@@ -257,7 +257,7 @@ $(foreach f,$(FOLDERS),$(eval $(call unit_rules,$(f))))
 $(B)/tests/unit/meta/test_meta_sql $(patsubst %,$(B)/tests/unit/meta/apply/test_apply_%,device link replica): \
     private WHOLE = $(call objs,meta)
 
-MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim hpke seal_key seal_name seal seal_vectors age)
+MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim base64 hpke seal_key seal_name seal seal_vectors age)
 UNIT_BIN += $(MBED_UNIT)
 .PHONY: mbed-unit-built
 mbed-unit-built: $(MBED_UNIT)

@@ -1,4 +1,4 @@
-/* text.h: parses and formats numbers, sizes, hex, base64, URIs and dates.
+/* text.h: parses and formats numbers, hex, URIs and dates.
  *
  * A parser succeeds only if the whole string is valid. On failure the parsers
  * return false and leave the output untouched.
@@ -46,14 +46,6 @@ void text_lower(char *s); /* converts to lower case in place */
 char *text_hex(const void *p, size_t len, char *out);
 /* Decodes 2 * @len hex digits, of either case, into exactly @len bytes. */
 bool text_unhex(const char *s, size_t s_len, void *out, size_t len);
-
-/* text_base64 writes standard base64 with padding. @out needs
- * TEXT_BASE64_MAX(len) bytes. */
-#define TEXT_BASE64_MAX(len) (((len) + 2) / 3 * 4 + 1)
-char *text_base64(const void *p, size_t len, char *out);
-/* Decodes base64 strictly: padding is required, and spaces are refused. @out
- * needs 3 * (s_len / 4) bytes. */
-bool text_unbase64(const char *s, size_t s_len, void *out, size_t *out_len);
 
 /* Appends @s percent-encoded for SigV4. Every byte is encoded except letters,
  * digits, '-', '_', '.' and '~'. If @keep_slash is true, '/' is not encoded

@@ -21,6 +21,7 @@
 #include "client/s3_head.h"
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "crypto/requests/sigv4.h"
 
@@ -396,8 +397,8 @@ static void take_back(struct outgoing *o)
 struct body_headers {
     bool plain; /* Content-MD5 takes the place of the checksum headers */
     char sha256[65];
-    char crc[TEXT_BASE64_MAX(8)];
-    char md5[TEXT_BASE64_MAX(16)];
+    char crc[BASE64_MAX(8)];
+    char md5[BASE64_MAX(16)];
 };
 
 /* Makes at most one pass over the body for the digests that a request needs. */
@@ -438,11 +439,11 @@ static int digest_body(const struct s3_client *c, const struct s3_call *k,
         strcpy(h->sha256, SIGV4_UNSIGNED);
     }
     digest_final(&md5, out);
-    text_base64(out, 16, h->md5);
+    base64_write(out, 16, h->md5);
     for (unsigned i = 0; i < 8; i++) {
         out[i] = (uint8_t)(crc >> (56 - 8 * i));
     }
-    text_base64(out, 8, h->crc);
+    base64_write(out, 8, h->crc);
     return rc;
 }
 

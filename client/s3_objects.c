@@ -11,6 +11,7 @@
 #include "client/s3_head.h"
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 
 static void xml_escaped(struct buf *b, const char *s)
@@ -264,7 +265,7 @@ struct reading {
     uint64_t size, time_ms; /* of the object, when begun */
     enum digest_kind kind;
     struct digest digest;
-    char expected[TEXT_BASE64_MAX(DIGEST_MAX)];
+    char expected[BASE64_MAX(DIGEST_MAX)];
 };
 
 /* The checksum that a whole object came with, if it is of its bytes and not of
@@ -450,7 +451,7 @@ int s3_client_get_object(struct s3_client *c, const struct s3_get *g,
     struct reading d = {.g = g};
     struct s3_call k = {.method = "GET"};
     uint8_t sum[DIGEST_MAX];
-    char text[TEXT_BASE64_MAX(DIGEST_MAX)];
+    char text[BASE64_MAX(DIGEST_MAX)];
     unsigned tried = 0;
     int rc;
 
@@ -469,7 +470,7 @@ int s3_client_get_object(struct s3_client *c, const struct s3_get *g,
     }
     if (rc == 0 && d.checked) {
         size_t len = digest_final(&d.digest, sum);
-        if (strcmp(text_base64(sum, len, text), d.expected) != 0) {
+        if (strcmp(base64_write(sum, len, text), d.expected) != 0) {
             rc = err_set(err, ERR_MISMATCH,
                          "the bytes do not match the stored %s",
                          digest_name(d.kind));

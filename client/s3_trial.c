@@ -10,6 +10,7 @@
 #include "client/s3_abilities.h"
 #include "client/s3_internal.h"
 #include "client/s3_trial_tags.h"
+#include "crypto/base64.h"
 
 #define BAD_REQUEST 400
 #define HOST_ID_MAX 128          /* rclone's x-amz-id-2 has 88 characters */
@@ -219,7 +220,7 @@ static bool looks_like_rclone(const struct http_response *r)
         return true;
     }
     return request_len > 0 && host_len <= sizeof decoded &&
-           text_unbase64(host, host_len, decoded, &len) && len > request_len &&
+           base64_read(host, host_len, decoded, &len) && len > request_len &&
            memcmp(decoded, request, request_len) == 0;
 }
 

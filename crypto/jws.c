@@ -3,13 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64url.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/mem.h"
-#include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/sign.h"
 
 #define HEADER_MAX 1024 /* of a token, in base64 */

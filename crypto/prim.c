@@ -292,3 +292,17 @@ int prim_open(enum prim_algorithm algorithm, const uint8_t key[PRIM_KEY],
     prim_aead_set_key(a, zero_key);
     return rc;
 }
+
+/* ---- base64 ---- */
+
+void prim_base64_encode(const void *p, size_t len, char *out)
+{
+    CHECK(len <= STEP);
+    EVP_EncodeBlock((unsigned char *)out, p, (int)len);
+}
+
+bool prim_base64_decode(const char *text, size_t len, void *out)
+{
+    return len <= STEP &&
+           EVP_DecodeBlock(out, (const unsigned char *)text, (int)len) >= 0;
+}

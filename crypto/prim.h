@@ -109,4 +109,11 @@ int prim_aead_open(struct prim_aead *a, const uint8_t nonce[PRIM_NONCE],
                    const void *ad, size_t ad_len, const void *in, size_t len,
                    void *out, struct err *err);
 
+/* ---- base64, for crypto/base64.c ---- */
+
+/* Writes the padded text and a NUL. */
+void prim_base64_encode(const void *p, size_t len, char *out);
+/* Writes up to @len / 4 * 3 bytes. Not every invalid text is refused. */
+[[nodiscard]] bool prim_base64_decode(const char *text, size_t len, void *out);
+
 #endif

@@ -12,8 +12,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "base/threads/latch.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "fleet/hello.h"
 #include "gateway/tls_ticket.h"
@@ -185,7 +185,7 @@ void tls_cert_pin(enum tls_source source, struct buf *out)
                                 &key) == 0);
     digest_of(DIGEST_SHA256, key.data, key.size, digest);
     gnutls_free(key.data);
-    buf_printf(out, "sha256//%s", text_base64(digest, PIN_BYTES, text));
+    buf_printf(out, "sha256//%s", base64_write(digest, PIN_BYTES, text));
 }
 
 /* ---- to whom ---- */

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 
 /* Appends @text, in which @escape and two hex digits stand for a byte. */
 static void put_unescaped(struct buf *out, const char *text, size_t len,
@@ -46,7 +47,7 @@ static const char *put_word(struct buf *out, const char *word)
         return end;
     }
     bytes = mem_alloc(len + 1);
-    good = text_unbase64(text, len, bytes, &decoded);
+    good = base64_read(text, len, bytes, &decoded);
     if (good) {
         buf_append(out, bytes, decoded);
     }

@@ -7,13 +7,13 @@
 #include "base/files/fs.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/transfer/names_key.h"
 #include "cli/transfer/objects.h"
 #include "cli/transfer/unseal.h"
 #include "client/s3_client.h"
+#include "crypto/base64.h"
 #include "crypto/seal/seal_name.h"
 
 struct options {
@@ -93,7 +93,7 @@ static int encode(struct encoder *e, size_t len, const char *end,
     char *digits = mem_alloc(len / 3 * 4 + 5);
     int rc;
 
-    buf_str(&e->text, text_base64(e->held.data, len, digits));
+    buf_str(&e->text, base64_write(e->held.data, len, digits));
     buf_str(&e->text, end);
     rc = to_stdout(NULL, e->text.data, e->text.len, err);
     buf_clear(&e->text);

@@ -12,6 +12,7 @@
 #include "cli/frame/stores.h"
 #include "cli/transfer/upload.h"
 #include "client/s3_head.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "store/documents/s3_attrs.h"
 
@@ -26,7 +27,7 @@ struct known {
     uint64_t parts;   /* by its ETag; 0 for one piece */
     bool is_replaced; /* since it was listed */
     bool etag_is_md5; /* of its bytes, or of its parts' MD5s */
-    char sum[TEXT_BASE64_MAX(DIGEST_MAX)]; /* "" if it has no checksum */
+    char sum[BASE64_MAX(DIGEST_MAX)]; /* "" if it has no checksum */
     enum digest_kind kind;
     bool is_whole; /* @sum is of its bytes, and not of its parts' checksums */
 };
@@ -78,7 +79,7 @@ static bool gives_sum(struct digest *d, const struct known *k)
     char text[sizeof k->sum];
     size_t len = digest_final(d, sum);
 
-    return strcmp(text_base64(sum, len, text), k->sum) == 0;
+    return strcmp(base64_write(sum, len, text), k->sum) == 0;
 }
 
 /* ---- with a file ---- */

@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/text.h"
+#include "crypto/base64.h"
 
 /* The two lines, without their spaces. */
 static const char first[] = "-----BEGINAGEENCRYPTEDFILE-----";
@@ -29,7 +29,7 @@ static bool take(struct armor *a, char c, struct buf *out)
         return true;
     }
     a->group_len = 0;
-    if (!text_unbase64(a->group, sizeof a->group, bytes, &len)) {
+    if (!base64_read(a->group, sizeof a->group, bytes, &len)) {
         return false;
     }
     buf_append(out, bytes, len);

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/settings/config.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "fleet/edge_policy.h"
 
 #define EXACT_MAX ((int64_t)1 << 53)
@@ -174,7 +175,7 @@ static struct json_tree *wrap(const char *line, size_t len, struct buf *json)
     bool is_text = text_utf8(line, len) && memchr(line, 0, len) == NULL;
     char *text = is_text
                      ? mem_strndup(line, len)
-                     : text_base64(line, len, mem_alloc(TEXT_BASE64_MAX(len)));
+                     : base64_write(line, len, mem_alloc(BASE64_MAX(len)));
     struct json_writer w = json_write_start(json);
     struct json_tree *tree;
 

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "cli/sealed/readings_plan.h"
 #include "client/s3_client.h"
+#include "crypto/base64.h"
 #include "fleet/edge_policy.h"
 #include "fleet/reading_line.h"
 #include "fleet/readings_name.h"
@@ -273,9 +274,9 @@ static bool put_content(const struct buf *content, struct buf *out)
     if (!is_json && content->len > GATHER_OTHER_MAX) {
         buf_printf(out, ",\"" EDGE_LEFT_OUT "\":%zu", content->len);
     } else if (!is_text) {
-        text = mem_realloc(text, TEXT_BASE64_MAX(content->len));
+        text = mem_realloc(text, BASE64_MAX(content->len));
         buf_printf(out, ",\"base64\":\"%s\"",
-                   text_base64(content->data, content->len, text));
+                   base64_write(content->data, content->len, text));
     } else if (!is_json) {
         buf_str(out, ",\"text\":");
         json_write_quoted(out, text);

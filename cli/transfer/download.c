@@ -24,6 +24,7 @@
 #include "cli/transfer/unseal.h"
 #include "client/s3_client.h"
 #include "client/s3_head.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "store/documents/s3_attrs.h"
 
@@ -132,10 +133,10 @@ int download_compare(struct digest *d, const char *checksum, struct err *err)
 {
     const char *name = digest_name(d->kind);
     uint8_t sum[DIGEST_MAX];
-    char text[TEXT_BASE64_MAX(DIGEST_MAX)];
+    char text[BASE64_MAX(DIGEST_MAX)];
     size_t len = digest_final(d, sum);
 
-    if (strcmp(text_base64(sum, len, text), checksum) != 0) {
+    if (strcmp(base64_write(sum, len, text), checksum) != 0) {
         return err_set(err, ERR_MISMATCH,
                        "the bytes do not match the stored %s", name);
     }

@@ -1,5 +1,6 @@
 #include "crypto/prim.h"
 
+#include <mbedtls/base64.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -185,4 +186,23 @@ int prim_open(enum prim_algorithm algorithm, const uint8_t key[PRIM_KEY],
 
     prim_aead_free(a);
     return rc;
+}
+
+/* ---- base64 ---- */
+
+void prim_base64_encode(const void *p, size_t len, char *out)
+{
+    size_t made;
+
+    *out = '\0'; /* mbedtls writes nothing for no bytes */
+    CHECK(mbedtls_base64_encode((unsigned char *)out, (len + 2) / 3 * 4 + 1,
+                                &made, p, len) == 0);
+}
+
+bool prim_base64_decode(const char *text, size_t len, void *out)
+{
+    size_t made;
+
+    return mbedtls_base64_decode(out, len / 4 * 3, &made,
+                                 (const unsigned char *)text, len) == 0;
 }

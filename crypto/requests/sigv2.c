@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "crypto/requests/canonical.h"
 
@@ -317,7 +318,7 @@ void sigv2_sign_text(const char *text, size_t len, const char *secret,
     uint8_t mac[20];
 
     hmac_sha1(secret, strlen(secret), text, len, mac);
-    text_base64(mac, sizeof mac, out);
+    base64_write(mac, sizeof mac, out);
 }
 
 void sigv2_sign(const struct sigv4_request *r, const char *bucket,

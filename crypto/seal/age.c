@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
-#include "base/text.h"
+#include "crypto/base64.h"
 
 #define FILE_KEY 16
 #define SHARE PRIM_X25519
@@ -66,15 +66,15 @@ static void payload_key(const uint8_t file_key[FILE_KEY],
 /* Base64 without padding of 32 bytes. */
 static void put_b64(struct buf *out, const uint8_t p[32])
 {
-    char text[TEXT_BASE64_MAX(32)];
+    char text[BASE64_MAX(32)];
 
-    buf_append(out, text_base64(p, 32, text), B64_32);
+    buf_append(out, base64_write(p, 32, text), B64_32);
 }
 
 /* The reverse; the one way to write them. */
 static bool get_b64(const char *s, size_t len, uint8_t out[32])
 {
-    char text[B64_32 + 1], again[TEXT_BASE64_MAX(32)];
+    char text[B64_32 + 1], again[BASE64_MAX(32)];
     uint8_t bytes[36];
     size_t n;
 
@@ -83,8 +83,8 @@ static bool get_b64(const char *s, size_t len, uint8_t out[32])
     }
     memcpy(text, s, B64_32);
     text[B64_32] = '=';
-    if (!text_unbase64(text, sizeof text, bytes, &n) || n != 32 ||
-        memcmp(text_base64(bytes, 32, again), text, B64_32) != 0) {
+    if (!base64_read(text, sizeof text, bytes, &n) || n != 32 ||
+        memcmp(base64_write(bytes, 32, again), text, B64_32) != 0) {
         return false;
     }
     memcpy(out, bytes, 32);

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "base/base64url.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "crypto/base64.h"
 #include "crypto/seal/seal_key.h"
 
 #define COMPONENT_MAX SEAL_NAME_MAX

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/base64url.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/tls/pki.h"
 
 #define TOKEN_PREFIX "gwj1."

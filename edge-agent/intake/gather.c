@@ -14,6 +14,7 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "crypto/base64.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "edge-agent/intake/redact.h"
 #include "edge-agent/spool/spool_lane.h"
@@ -119,9 +120,9 @@ static void put_content(struct buf *out, const struct gather_reading *r)
         put_string(out, text->data, text->len);
     } else {
         buf_str(out, ",\"base64\":\"");
-        buf_reserve(out, TEXT_BASE64_MAX(text->len));
+        buf_reserve(out, BASE64_MAX(text->len));
         out->len += strlen(
-            text_base64(text->data, text->len, (char *)out->data + out->len));
+            base64_write(text->data, text->len, (char *)out->data + out->len));
         buf_char(out, '"');
     }
 }

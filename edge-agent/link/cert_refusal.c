@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/text.h"
+#include "crypto/base64.h"
 
 #define BEGIN "-----BEGIN CERTIFICATE-----"
 #define DER_SEQUENCE 0x30
@@ -55,7 +55,7 @@ static const char *find_cause_in_pem(const char *text)
     }
     buf_reserve(&der, base64.len + 1);
     if (base64.len > 0 &&
-        text_unbase64((char *)base64.data, base64.len, der.data, &len)) {
+        base64_read((char *)base64.data, base64.len, der.data, &len)) {
         why = find_cause(der.data, len);
     }
     buf_free(&base64);

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/seal/seal_name.h"
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/reserve.h"
@@ -464,7 +465,7 @@ static bool from_url(const char *text, size_t len, uint8_t *out, size_t out_len)
     for (; len % 4 != 0; len++) {
         standard[len] = '=';
     }
-    if (!text_unbase64(standard, len, bytes, &n) || n != out_len) {
+    if (!base64_read(standard, len, bytes, &n) || n != out_len) {
         return false;
     }
     memcpy(out, bytes, n);

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 
 enum step { CONNECT, METHOD, LOGIN, REPLY };
 enum { SOCKS = 5, NO_LOGIN = 0, BY_PASSWORD = 2, IPV4 = 1, NAME = 3, IPV6 = 4 };
@@ -54,7 +55,7 @@ int proxy_parse(const char *text, struct proxy *out, struct err *err)
 
 static void put_connect(const struct tunnel *t, struct buf *out)
 {
-    char text[TEXT_BASE64_MAX(2 * PROXY_LOGIN_MAX + 1)];
+    char text[BASE64_MAX(2 * PROXY_LOGIN_MAX + 1)];
     struct buf login = {0};
 
     buf_printf(out, "CONNECT %s HTTP/1.1\r\nHost: %s\r\n", t->target->authority,
@@ -62,7 +63,7 @@ static void put_connect(const struct tunnel *t, struct buf *out)
     if (t->proxy->user[0] != '\0') {
         buf_printf(&login, "%s:%s", t->proxy->user, t->proxy->password);
         buf_printf(out, "Proxy-Authorization: Basic %s\r\n",
-                   text_base64(login.data, login.len, text));
+                   base64_write(login.data, login.len, text));
         buf_wipe(&login);
     }
     buf_str(out, "\r\n");

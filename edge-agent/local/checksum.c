@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/mbed/mbed.h"
 #include "edge-agent/link/http_parse.h"
 
@@ -87,7 +88,7 @@ static bool read_value(struct claim *c)
         return text_unhex(c->text, len, c->want, size);
     }
     return len == (size + 2) / 3 * 4 &&
-           text_unbase64(c->text, len, c->want, &got) && got == size;
+           base64_read(c->text, len, c->want, &got) && got == size;
 }
 
 static int add_claim(struct checksum *c, const struct http_field *f,

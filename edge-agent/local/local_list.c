@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "edge-agent/intake/intake_keep.h"
 
 /* A key, or a common prefix. */
@@ -227,9 +228,9 @@ static void print_page(struct intake *in, const struct local_list *q,
     element(out, "IsTruncated", truncated ? "true" : "false", false);
     if (truncated && shown > 0) {
         const char *last = p->items[shown - 1].name;
-        char *token = mem_alloc(TEXT_BASE64_MAX(strlen(last)));
+        char *token = mem_alloc(BASE64_MAX(strlen(last)));
         element(out, "NextContinuationToken",
-                text_base64(last, strlen(last), token), false);
+                base64_write(last, strlen(last), token), false);
         free(token);
     }
     for (size_t i = 0; i < shown; i++) {
@@ -256,7 +257,7 @@ int local_list(struct intake *in, const struct local_list *q, struct buf *out,
     size_t len = 0;
     int code = 0;
 
-    if (*q->token != '\0' && !text_unbase64(q->token, token_len, after, &len)) {
+    if (*q->token != '\0' && !base64_read(q->token, token_len, after, &len)) {
         code = err_set(err, ERR_BAD_INPUT, "the continuation token is invalid");
     }
     after[len] = '\0';

@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "base/json/json_tree.h"
-#include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/tls/pki.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/edge_tls.h"
@@ -16,8 +16,8 @@ static int verify(const char *document, const char *base64,
     size_t len = 0;
     char message[KEEP_ORDERS_MESSAGE];
 
-    if (strlen(base64) > TEXT_BASE64_MAX(PKI_SIGNATURE_MAX) ||
-        !text_unbase64(base64, strlen(base64), signature, &len)) {
+    if (strlen(base64) > BASE64_MAX(PKI_SIGNATURE_MAX) ||
+        !base64_read(base64, strlen(base64), signature, &len)) {
         return err_set(err, ERR_BAD_INPUT, "signature: not valid base64");
     }
     keep_orders_message(document, strlen(document), message);

@@ -13,7 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
-#include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/tls/pki.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/device_id.h"
@@ -58,8 +58,8 @@ static bool sheet_read(const struct json_node *json, struct sheet *out,
 {
     const char *text = json_text_or(json, "signature", "");
     size_t len = strlen(text);
-    bool ok = len <= TEXT_BASE64_MAX(PKI_SIGNATURE_MAX) &&
-              text_unbase64(text, len, out->signature, &out->signature_len);
+    bool ok = len <= BASE64_MAX(PKI_SIGNATURE_MAX) &&
+              base64_read(text, len, out->signature, &out->signature_len);
 
     out->version = json_u64_or(json, "version", 0);
     out->document = json_text_or(json, "document", "");
@@ -110,7 +110,7 @@ void orders_save(struct orders *o)
 
 static void save(struct orders *o, const struct sheet *s)
 {
-    char text[TEXT_BASE64_MAX(PKI_SIGNATURE_MAX + 3)];
+    char text[BASE64_MAX(PKI_SIGNATURE_MAX + 3)];
     struct json_writer w;
 
     buf_clear(&o->unsaved);
@@ -119,7 +119,7 @@ static void save(struct orders *o, const struct sheet *s)
     json_write_u64(&w, "version", o->version);
     json_write_text(&w, "document", s->document);
     json_write_text(&w, "signature",
-                    text_base64(s->signature, s->signature_len, text));
+                    base64_write(s->signature, s->signature_len, text));
     json_write_finish(&w);
     buf_char(&o->unsaved, '\n');
     orders_save(o);

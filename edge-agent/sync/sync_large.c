@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/prim.h"
 #include "edge-agent/sync/sync_reference.h"
 #include "edge-agent/sync/sync_upload.h"
@@ -423,11 +424,11 @@ static void on_part(void *arg, int code, const struct uplink_answer *a,
 static void send_part(struct flight *f)
 {
     struct large *l = f->sync->large;
-    char text[TEXT_BASE64_MAX(PRIM_MD5)];
+    char text[BASE64_MAX(PRIM_MD5)];
     char *more = mem_printf("partNumber=%zu&", l->done + 1);
     char *path = upload_path(l, more);
     char *fields =
-        mem_printf("Content-MD5: %s\r\n%s", text_base64(f->md5, PRIM_MD5, text),
+        mem_printf("Content-MD5: %s\r\n%s", base64_write(f->md5, PRIM_MD5, text),
                    sync_key_headers(f->sync));
     struct uplink_request r = {.method = "PUT",
                                .path = path,

@@ -16,6 +16,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "crypto/base64.h"
 #include "crypto/prim.h"
 #include "edge-agent/link/s3_sign.h"
 #include "edge-agent/sync/sync_internal.h"
@@ -217,11 +218,11 @@ static void send_one(struct flight *f, const struct spool_object *o)
 
     f->request = o->kind == SPOOL_OBJECT ? S3_PUT : S3_DELETE;
     if (o->kind == SPOOL_OBJECT) {
-        char text[TEXT_BASE64_MAX(PRIM_MD5)];
+        char text[BASE64_MAX(PRIM_MD5)];
         prim_md5(f->body.data, f->body.len, f->md5);
         sync_put_meta(f->sync, o, &fields);
         buf_printf(&fields, "Content-MD5: %s\r\n",
-                   text_base64(f->md5, sizeof f->md5, text));
+                   base64_write(f->md5, sizeof f->md5, text));
         r.method = "PUT";
         r.fields = (char *)fields.data;
         r.body = f->body.data;

@@ -10,6 +10,7 @@
 #include "base/files/text_file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "crypto/requests/sigv2.h"
 #include "gateway/access/edge_auth.h"
@@ -672,7 +673,7 @@ static bool check_base64(struct request *r, enum digest_kind kind,
     size_t size;
 
     if (strlen(want) >= S3_CHECKSUM_TEXT ||
-        !text_unbase64(want, strlen(want), given, &given_len) ||
+        !base64_read(want, strlen(want), given, &given_len) ||
         given_len != digest_size(kind)) {
         return reply_refuse(r, S3_InvalidDigest, "%s is not a valid digest",
                             name);

@@ -9,6 +9,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "crypto/tls/pki.h"
 #include "fleet/keep_orders.h"
@@ -103,7 +104,7 @@ void device_orders_reply(struct request *r, const struct device_orders *o)
     keep_orders_message(document, o->document.len, message);
     if (tls_auto_sign_policy(r->gateway->tls, message, strlen(message),
                              &signature, &err) == 0) {
-        char text[TEXT_BASE64_MAX(PKI_SIGNATURE_MAX)];
+        char text[BASE64_MAX(PKI_SIGNATURE_MAX)];
         struct json_writer w = json_write_start(&r->reply_body);
 
         json_write_text(&w, "tag", o->tag);
@@ -111,7 +112,7 @@ void device_orders_reply(struct request *r, const struct device_orders *o)
         json_write_u64(&w, "time_ms", clock_real_ms());
         json_write_text(&w, "document", document);
         json_write_text(&w, "signature",
-                        text_base64(signature.data, signature.len, text));
+                        base64_write(signature.data, signature.len, text));
         reply_json_finish(r, 200, &w);
     } else {
         edge_error(r, 503, "%s", err.text);

@@ -10,8 +10,8 @@
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "base/threads/latch.h"
+#include "crypto/base64.h"
 #include "crypto/tls/pki.h"
 #include "fleet/edge_policy.h"
 #include "fleet/ended.h"
@@ -449,7 +449,7 @@ static int put_signed(struct round *w, const char *device, uint64_t version,
                       const struct composed *c, struct json_writer *out,
                       struct err *err)
 {
-    char text[TEXT_BASE64_MAX(PKI_SIGNATURE_MAX)];
+    char text[BASE64_MAX(PKI_SIGNATURE_MAX)];
     struct buf redact = {0}, document = {0}, signature = {0};
     struct tls_auto *tls = w->r->gateway->tls;
     int rc;
@@ -481,7 +481,7 @@ static int put_signed(struct round *w, const char *device, uint64_t version,
         }
         json_write_text(out, "document", (const char *)document.data);
         json_write_text(out, "signature",
-                        text_base64(signature.data, signature.len, text));
+                        base64_write(signature.data, signature.len, text));
         json_write_end(out);
     }
     buf_free(&redact);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_context.h"
@@ -53,15 +54,15 @@ enum s3_error s3_sse_judge(const struct s3_sse_headers *h,
                          "Customer provided keys must provide the client "
                          "calculated MD5 of the secret key.");
     }
-    if (strlen(h->key) > TEXT_BASE64_MAX(AEAD_KEY) - 1 ||
-        !text_unbase64(h->key, strlen(h->key), raw, &len) || len != AEAD_KEY) {
+    if (strlen(h->key) > BASE64_MAX(AEAD_KEY) - 1 ||
+        !base64_read(h->key, strlen(h->key), raw, &len) || len != AEAD_KEY) {
         e = s3_refuse(
             err, S3_InvalidArgument,
             "The secret key was invalid for the specified algorithm.");
     } else {
         digest_of(DIGEST_MD5, raw, AEAD_KEY, sum);
         if (strlen(h->md5) != SSE_MD5_TEXT - 1 ||
-            !text_unbase64(h->md5, strlen(h->md5), given, &given_len) ||
+            !base64_read(h->md5, strlen(h->md5), given, &given_len) ||
             given_len != 16 || mem_diff(given, sum, 16) != 0) {
             e = s3_refuse(
                 err, S3_InvalidArgument,
@@ -118,7 +119,7 @@ static bool is_empty_context(const char *base64)
     if (len == 0) {
         return true;
     }
-    if (len > sizeof json || !text_unbase64(base64, len, json, &json_len) ||
+    if (len > sizeof json || !base64_read(base64, len, json, &json_len) ||
         json_tree_read(json, json_len, &tree, NULL) != 0) {
         return false;
     }

@@ -5,8 +5,8 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "base/wire.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "gateway/http/request.h"
 #include "meta/command/command.h"
@@ -19,12 +19,12 @@ char *s3_token(const char *name)
 {
     struct buf raw = {0};
     size_t len = strlen(name);
-    char *text = mem_alloc(TEXT_BASE64_MAX(HEAD + len));
+    char *text = mem_alloc(BASE64_MAX(HEAD + len));
 
     put_u8(&raw, VERSION);
     put_u32(&raw, crc32c(0, name, len));
     put_bytes(&raw, name, len);
-    text_base64(raw.data, raw.len, text);
+    base64_write(raw.data, raw.len, text);
     buf_free(&raw);
     return text;
 }
@@ -36,11 +36,11 @@ char *s3_token_name(const char *token)
     uint8_t *raw;
     char *name = NULL;
 
-    if (token_len > TEXT_BASE64_MAX(HEAD + NAME_MAX_BYTES)) {
+    if (token_len > BASE64_MAX(HEAD + NAME_MAX_BYTES)) {
         return NULL;
     }
     raw = mem_alloc(token_len + 1);
-    if (text_unbase64(token, token_len, raw, &len) && len > HEAD &&
+    if (base64_read(token, token_len, raw, &len) && len > HEAD &&
         raw[0] == VERSION &&
         load_u32(raw + 1) == crc32c(0, raw + HEAD, len - HEAD) &&
         memchr(raw + HEAD, 0, len - HEAD) == NULL) {

@@ -8,15 +8,14 @@ _BECH32_CHECKSUM_DIGITS = 6
 
 
 def to_base64(data: bytes, alphabet: bytes) -> bytes:
-    return base64.b64encode(data, alphabet).rstrip(b"=")
+    return base64.b64encode(data, alphabet, padded=False)
 
 
 def from_base64(text: bytes, alphabet: bytes) -> bytes | None:
     try:
-        data = base64.b64decode(text + b"=" * (-len(text) % 4), alphabet, validate=True)
+        return base64.b64decode(text, alphabet, padded=False, ignorechars=b"", canonical=True)
     except ValueError:
         return None
-    return data if to_base64(data, alphabet) == text else None
 
 
 def from_bech32(text: str, prefix: str) -> bytes | None:

@@ -6,20 +6,21 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "meta/tables/events/event.h"
 #include "store/keys/secret.h"
 
 #define PURPOSE "godwit event password 1"
 #define SEALED_MAX SECRET_SEALED(BROKER_PASSWORD_MAX)
 
-_Static_assert(TEXT_BASE64_MAX(SEALED_MAX) <= EVENT_SEALED_MAX,
+_Static_assert(BASE64_MAX(SEALED_MAX) <= EVENT_SEALED_MAX,
                "the catalogue takes the longest password");
 
 int event_password_seal(struct store *store, const struct broker_url *url,
                         const char *password, char **secret, struct err *err)
 {
     struct buf sealed = {0};
-    char text[TEXT_BASE64_MAX(SEALED_MAX)];
+    char text[BASE64_MAX(SEALED_MAX)];
     size_t len = strlen(password);
     int rc;
 
@@ -36,7 +37,7 @@ int event_password_seal(struct store *store, const struct broker_url *url,
     if (rc != 0) {
         return err_wrap(err, rc, "password: it cannot be encrypted");
     }
-    *secret = mem_strdup(text_base64(sealed.data, sealed.len, text));
+    *secret = mem_strdup(base64_write(sealed.data, sealed.len, text));
     buf_free(&sealed);
     return 0;
 }
@@ -53,7 +54,7 @@ int event_password_open(struct store *store, const struct broker_url *url,
         out[0] = '\0';
         return 0;
     }
-    if (len > EVENT_SEALED_MAX || !text_unbase64(secret, len, sealed, &len)) {
+    if (len > EVENT_SEALED_MAX || !base64_read(secret, len, sealed, &len)) {
         return err_set(err, ERR_MISMATCH, "the stored password is damaged");
     }
     rc = secret_open(store, PURPOSE, url->login, sealed, len, out,

@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
+#include "crypto/base64.h"
 #include "crypto/jwt.h"
 #include "store/identity/provider.h"
 
@@ -746,9 +747,9 @@ static void put_basic(struct buf *b, const struct issuer_code *c)
     put_field(&pair, "", c->client_id);
     put_field(&pair, ":", c->secret);
     buf_str(b, "Basic ");
-    buf_reserve(b, TEXT_BASE64_MAX(pair.len));
+    buf_reserve(b, BASE64_MAX(pair.len));
     b->len +=
-        strlen(text_base64(pair.data, pair.len, (char *)b->data + b->len));
+        strlen(base64_write(pair.data, pair.len, (char *)b->data + b->len));
     buf_wipe(&pair);
 }
 

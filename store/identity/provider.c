@@ -11,6 +11,7 @@
 #include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "store/identity/web_token.h"
 #include "store/keys/secret.h"
 #include "store/store.h"
@@ -108,7 +109,7 @@ int provider_seal_secret(struct store *store, struct record_row *p,
                          const char *secret, struct err *err)
 {
     struct buf sealed = {0};
-    char text[TEXT_BASE64_MAX(SEALED_MAX)];
+    char text[BASE64_MAX(SEALED_MAX)];
     size_t len = strlen(secret);
     int rc;
 
@@ -120,7 +121,7 @@ int provider_seal_secret(struct store *store, struct record_row *p,
     if (rc != 0) {
         return rc;
     }
-    text_base64(sealed.data, sealed.len, text);
+    base64_write(sealed.data, sealed.len, text);
     buf_free(&sealed);
     return record_row_set(p, PROVIDER_SECRET, text)
                ? 0
@@ -140,8 +141,8 @@ int provider_open_secret(struct store *store, const struct record_row *p,
     if (text[0] == '\0') {
         return 0;
     }
-    if (strlen(text) >= TEXT_BASE64_MAX(SEALED_MAX) ||
-        !text_unbase64(text, strlen(text), sealed, &len)) {
+    if (strlen(text) >= BASE64_MAX(SEALED_MAX) ||
+        !base64_read(text, strlen(text), sealed, &len)) {
         return err_set(err, ERR_UNAVAILABLE, "its stored secret is damaged");
     }
     rc = secret_open(store, SECRET_INFO, provider_url(p), sealed, len, out,

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/aead.h"
+#include "crypto/base64.h"
 #include "crypto/prim.h"
 
 #define FORMAT 1
@@ -24,10 +25,10 @@
      SESSION_CONTEXT_MAX + 2 * 4 + 8 + SESSION_PERSON_ID + SESSION_GRANT_MAX + \
      8)
 
-_Static_assert(TEXT_BASE64_MAX(HEAD + CLAIMS_MAX + AEAD_TAG) <=
+_Static_assert(BASE64_MAX(HEAD + CLAIMS_MAX + AEAD_TAG) <=
                    SESSION_TOKEN_MAX,
                "every token fits");
-_Static_assert(TEXT_BASE64_MAX(SECRET_BYTES) == SESSION_SECRET + 1, "exactly");
+_Static_assert(BASE64_MAX(SECRET_BYTES) == SESSION_SECRET + 1, "exactly");
 
 /* ---- keys ---- */
 
@@ -67,7 +68,7 @@ void session_keys(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
     memcpy(out->access_key, SESSION_KEY_PREFIX, strlen(SESSION_KEY_PREFIX));
     base32(id, KEY_BYTES, out->access_key + strlen(SESSION_KEY_PREFIX));
     derive(root, id, SECRET_INFO, secret, sizeof secret);
-    text_base64(secret, sizeof secret, out->secret_key);
+    base64_write(secret, sizeof secret, out->secret_key);
     mem_wipe(secret, sizeof secret);
 }
 
@@ -200,7 +201,7 @@ void session_token_seal(const uint8_t root[ROOT_KEY],
     memcpy(bytes + 1, id, SESSION_ID);
     derive(root, id, TOKEN_INFO, key, sizeof key);
     aead_seal(key, nonce, bytes, HEAD, plain.data, plain.len, bytes + HEAD);
-    text_base64(bytes, HEAD + plain.len + AEAD_TAG, text);
+    base64_write(bytes, HEAD + plain.len + AEAD_TAG, text);
     buf_str(out, text);
     mem_wipe(key, sizeof key);
     buf_wipe(&plain);
@@ -213,11 +214,11 @@ static bool decode(const char *token, uint8_t *out, size_t *len)
     size_t text_len = strlen(token);
 
     if (text_len > SESSION_TOKEN_MAX ||
-        !text_unbase64(token, text_len, out, len) || *len <= HEAD + AEAD_TAG ||
+        !base64_read(token, text_len, out, len) || *len <= HEAD + AEAD_TAG ||
         *len > HEAD + CLAIMS_MAX + AEAD_TAG) {
         return false;
     }
-    text_base64(out, *len, again);
+    base64_write(out, *len, again);
     return strcmp(again, token) == 0;
 }
 

@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
-#include "base/text.h"
 #include "base/wire.h"
+#include "crypto/base64.h"
 #include "meta/command/values.h"
 #include "meta/tables/keys/command_secret.h"
 #include "meta/tables/keys/meta_secret.h"
@@ -19,7 +19,7 @@
 #define PREFIX_LEN (sizeof META_SECRET_PREFIX - 1)
 #define PLAIN_MAX META_EVENT_SECRET_MAX /* the longest of any kind */
 
-_Static_assert(PREFIX_LEN + TEXT_BASE64_MAX(SECRET_SEALED(PLAIN_MAX)) <=
+_Static_assert(PREFIX_LEN + BASE64_MAX(SECRET_SEALED(PLAIN_MAX)) <=
                    META_STORED_SECRET_MAX,
                "the catalogue takes the longest secret");
 
@@ -113,7 +113,7 @@ static bool parse(const char *stored, struct sealed *out)
 {
     size_t len = strlen(stored);
     bool valid = secret_is_encrypted(stored) && len <= META_STORED_SECRET_MAX &&
-                 text_unbase64(stored + PREFIX_LEN, len - PREFIX_LEN,
+                 base64_read(stored + PREFIX_LEN, len - PREFIX_LEN,
                                out->bytes, &out->len) &&
                  out->len >= SECRET_SEALED(0);
 
@@ -139,7 +139,7 @@ int secret_encrypt(struct store *store, enum meta_secret_kind kind,
     }
     seal_with(key, number, name, secret, &sealed);
     memcpy(out->text, META_SECRET_PREFIX, PREFIX_LEN);
-    text_base64(sealed.data, sealed.len, out->text + PREFIX_LEN);
+    base64_write(sealed.data, sealed.len, out->text + PREFIX_LEN);
     buf_free(&sealed);
     return 0;
 }

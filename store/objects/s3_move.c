@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "store/objects/sse.h"
 #include "store/objects/store_put.h"
 #include "store/store.h"
@@ -81,7 +82,7 @@ static void end_digests(struct s3_move *m)
         text_hex(sum, 16, m->etag);
     }
     size = digest_final(&m->check, sum);
-    text_base64(sum, size, m->value);
+    base64_write(sum, size, m->value);
 }
 
 int s3_move_bytes(struct s3_move *m, struct err *err)

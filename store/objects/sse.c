@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "cluster/cluster.h"
+#include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "crypto/prim.h"
 #include "meta/meta.h"
@@ -84,8 +85,8 @@ static bool unbase64(const char *text, size_t len, uint8_t *out)
 {
     size_t got = 0;
 
-    return strlen(text) == TEXT_BASE64_MAX(len) - 1 &&
-           text_unbase64(text, strlen(text), out, &got) && got == len;
+    return strlen(text) == BASE64_MAX(len) - 1 &&
+           base64_read(text, strlen(text), out, &got) && got == len;
 }
 
 /* "name number base64"; what is damaged opens with no key. */
@@ -168,14 +169,14 @@ int sse_count_wrapped(struct store *store, uint64_t *count, struct err *err)
 void sse_attrs(const struct sse *s, struct buf *attrs)
 {
     const struct envelope *e = &s->envelope;
-    char text[TEXT_BASE64_MAX(WRAPPED_MAX)];
+    char text[BASE64_MAX(WRAPPED_MAX)];
     char *value;
 
     if (e->how.kind == SSE_C) {
         s3_attrs_add(attrs, ALGORITHM, "AES256");
         s3_attrs_add(attrs, KEY_MD5, e->how.md5);
         s3_attrs_add(attrs, WRAPPED_BY_CLIENT,
-                     text_base64(e->wrapped, CLIENT_WRAPPED, text));
+                     base64_write(e->wrapped, CLIENT_WRAPPED, text));
         return;
     }
     s3_attrs_add(attrs, SSE, e->how.kind == SSE_S3 ? "AES256" : "aws:kms");
@@ -186,7 +187,7 @@ void sse_attrs(const struct sse *s, struct buf *attrs)
         s3_attrs_add(attrs, BUCKET_KEY, "true");
     }
     value = mem_printf("%s %u %s", e->how.name, e->number,
-                       text_base64(e->wrapped, MASTER_WRAPPED, text));
+                       base64_write(e->wrapped, MASTER_WRAPPED, text));
     s3_attrs_add(attrs, WRAPPED_KEY, value);
     free(value);
 }
@@ -483,12 +484,12 @@ bool sse_is_sealed_size(uint64_t sealed)
 
 char *sse_envelope_text(const void *attrs, size_t len)
 {
-    char text[TEXT_BASE64_MAX(CLIENT_WRAPPED)];
+    char text[BASE64_MAX(CLIENT_WRAPPED)];
     struct envelope e;
 
     read_envelope(attrs, len, &e);
     return mem_printf("%s %s", e.how.md5,
-                      text_base64(e.wrapped, CLIENT_WRAPPED, text));
+                      base64_write(e.wrapped, CLIENT_WRAPPED, text));
 }
 
 char *sse_salt_text(const char *check)

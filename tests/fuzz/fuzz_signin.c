@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "gateway/signin/dn.h"
 #include "store/identity/issuer.h"
 #include "store/identity/person.h"
@@ -63,9 +64,9 @@ static void token(const struct record_row *p, const char *text)
 
 static void claims(const struct record_row *p, const uint8_t *data, size_t size)
 {
-    char *part = mem_alloc(TEXT_BASE64_MAX(size)), *text;
+    char *part = mem_alloc(BASE64_MAX(size)), *text;
 
-    text_base64(data, size, part);
+    base64_write(data, size, part);
     for (char *c = part; *c != '\0'; c++) {
         *c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
     }

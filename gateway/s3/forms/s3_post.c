@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/http/request.h"
@@ -138,7 +139,7 @@ static bool judge_policy(struct request *r, const struct s3_form *f,
         return false;
     }
     json = mem_alloc(strlen(policy) + 1);
-    if (text_unbase64(policy, strlen(policy), json, &len)) {
+    if (base64_read(policy, strlen(policy), json, &len)) {
         e = s3_form_policy(json, len, r->bucket, fields, count, r->time_ms,
                            limits, &err);
     } else {

@@ -7,6 +7,7 @@
 #include "base/names.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/requests/sigv4.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_context.h"
@@ -165,7 +166,7 @@ static bool is_checksum(const char *text)
         return false;
     }
     end = strcspn(value, "-");
-    return text_unbase64(value, end, raw, &len) && len == digest_size(kind) &&
+    return base64_read(value, end, raw, &len) && len == digest_size(kind) &&
            (value[end] == '\0' || text_u64(value + end + 1, &parts));
 }
 

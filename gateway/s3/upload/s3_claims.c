@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/s3/blank_header.h"
-#include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/requests/aws_chunked.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
@@ -24,7 +24,7 @@ static bool read_md5(struct request *r, struct s3_claims *c)
     if (text == NULL) {
         return true;
     }
-    if (strlen(text) > 24 || !text_unbase64(text, strlen(text), raw, &len) ||
+    if (strlen(text) > 24 || !base64_read(text, strlen(text), raw, &len) ||
         len != sizeof c->md5_given) {
         return reply_refuse(r, S3_InvalidDigest,
                             "The Content-MD5 you specified is not valid.");
@@ -70,7 +70,7 @@ static bool read_header(struct request *r, struct s3_claims *c, bool *has,
                             h->name);
     }
     if (strlen(h->value) >= sizeof c->given ||
-        !text_unbase64(h->value, strlen(h->value), raw, &len) ||
+        !base64_read(h->value, strlen(h->value), raw, &len) ||
         len != digest_size(kind)) {
         return reply_refuse(r, S3_InvalidRequest,
                             "Value for %s header is invalid.", h->name);
@@ -282,6 +282,6 @@ int s3_claims_judge(struct s3_claims *c, const struct request *r,
                        "The Content-MD5 you specified did not match what we "
                        "received.");
     }
-    text_base64(sum, digest_final(&c->check, sum), checksum);
+    base64_write(sum, digest_final(&c->check, sum), checksum);
     return judge_checksum(c, body, checksum, error, err);
 }

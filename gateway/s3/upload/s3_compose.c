@@ -5,13 +5,14 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "store/documents/s3_attrs.h"
 #include "store/objects/sse.h"
 
 #define MD5_SIZE 16
 
 /* A composite checksum is at its longest with SHA-512 and 10,000 parts. */
-_Static_assert(TEXT_BASE64_MAX(DIGEST_MAX) + sizeof "-10000" - 1 <=
+_Static_assert(BASE64_MAX(DIGEST_MAX) + sizeof "-10000" - 1 <=
                    S3_CHECKSUM_TEXT,
                "a checksum's text has room");
 _Static_assert(2 * MD5_SIZE + sizeof "-10000" - 1 <= META_ETAG_MAX,
@@ -47,7 +48,7 @@ void s3_compose_kind(struct s3_compose *c, enum digest_kind kind,
 static bool add_check(struct s3_compose *c, const char *check,
                       uint64_t size_bytes)
 {
-    uint8_t raw[TEXT_BASE64_MAX(DIGEST_MAX)];
+    uint8_t raw[BASE64_MAX(DIGEST_MAX)];
     enum digest_kind kind;
     const char *value;
     size_t len;
@@ -59,8 +60,8 @@ static bool add_check(struct s3_compose *c, const char *check,
         s3_compose_kind(c, kind, false);
     }
     if (!c->has_kind || kind != c->kind ||
-        strlen(value) >= TEXT_BASE64_MAX(DIGEST_MAX) ||
-        !text_unbase64(value, strlen(value), raw, &len) ||
+        strlen(value) >= BASE64_MAX(DIGEST_MAX) ||
+        !base64_read(value, strlen(value), raw, &len) ||
         len != digest_size(kind)) {
         return false;
     }
@@ -111,11 +112,11 @@ bool s3_compose_checksum(struct s3_compose *c, char out[S3_CHECKSUM_TEXT])
         return false;
     }
     if (!c->composite) {
-        text_base64(c->crc, digest_size(c->kind), out);
+        base64_write(c->crc, digest_size(c->kind), out);
         return true;
     }
     digest_final(&c->check, sum);
-    text_base64(sum, digest_size(c->kind), out);
+    base64_write(sum, digest_size(c->kind), out);
     len = strlen(out);
     snprintf(out + len, S3_CHECKSUM_TEXT - len, "-%zu", c->count);
     return true;

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_about.h"
+#include "crypto/base64.h"
 #include "meta/tables/objects/meta_lock.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_tags.h"
@@ -69,7 +70,7 @@ static void add_lower(struct move_facts *f, const char *name, const char *value)
                strcmp(value, S3_CLASS_STANDARD) != 0) {
         f->class = mem_strdup(value);
     } else if (s3_checksum_kind(name, &kind) && f->checksum == NULL &&
-               strlen(value) == TEXT_BASE64_MAX(digest_size(kind)) - 1) {
+               strlen(value) == BASE64_MAX(digest_size(kind)) - 1) {
         /* A checksum of the parts' checksums is longer, by "-N". */
         f->checksum_name = mem_strdup(name);
         f->checksum = mem_strdup(value);

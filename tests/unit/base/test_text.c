@@ -2,8 +2,8 @@
  *
  * Goal: parsers take exactly what the header allows and leave the output alone
  * otherwise; printers and parsers are each other's inverse.
- * Method: tables of good and bad texts, RFC 4648's vectors, every byte and
- * every day through both directions, the clock by a fake.
+ * Method: tables of good and bad texts, every byte and every day through both
+ * directions, the clock by a fake.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -201,74 +201,6 @@ static void unhex_refuses_other_digits_and_lengths(void **state)
     assert_false(text_unhex("abcdef0011", 10, out, 4));
     assert_false(text_unhex("0x123456", 8, out, 4));
     assert_memory_equal(out, "\x09\x09\x09\x09", 4);
-}
-
-static void base64_agrees_with_rfc_4648(void **state)
-{
-    static const char *const vectors[][2] = {
-        {"", ""},
-        {"f", "Zg=="},
-        {"fo", "Zm8="},
-        {"foo", "Zm9v"},
-        {"foob", "Zm9vYg=="},
-        {"fooba", "Zm9vYmE="},
-        {"foobar", "Zm9vYmFy"},
-        {"\xfb\xff\xbf", "+/+/"},
-    };
-
-    (void)state;
-    for (size_t i = 0; i < COUNT(vectors); i++) {
-        const char *plain = vectors[i][0];
-        const char *coded = vectors[i][1];
-        char text[TEXT_BASE64_MAX(8)];
-        uint8_t back[9];
-        size_t len = 99;
-        assert_string_equal(text_base64(plain, strlen(plain), text), coded);
-        assert_true(text_unbase64(coded, strlen(coded), back, &len));
-        assert_int_equal(len, strlen(plain));
-        assert_memory_equal(back, plain, len);
-    }
-}
-
-static void base64_of_every_byte_comes_back(void **state)
-{
-    uint8_t in[256];
-    uint8_t out[3 * (TEXT_BASE64_MAX(256) / 4)];
-    char text[TEXT_BASE64_MAX(256)];
-    size_t len;
-
-    (void)state;
-    for (size_t i = 0; i < sizeof in; i++) {
-        in[i] = (uint8_t)(i * 167 + 13);
-    }
-    for (size_t n = 0; n <= sizeof in; n++) {
-        text_base64(in, n, text);
-        assert_true(strlen(text) < TEXT_BASE64_MAX(n));
-        assert_true(text_unbase64(text, strlen(text), out, &len));
-        assert_int_equal(len, n);
-        assert_memory_equal(in, out, n);
-    }
-}
-
-static void unbase64_is_strict(void **state)
-{
-    static const char *const bad[] = {
-        "Zg",   "Zg=",   "Z===",   "====",         "Zg==Zg==", "Zm9v=",
-        "Z g=", "Zm9v ", "Zm-v",   "Zm9_",         "Zh==",     "Zm9=",
-        "=g==", "Z=g=",  "Zm9v\n", "Zm9vYg==\r\n",
-    };
-    uint8_t out[16] = {7};
-    size_t len = 42;
-
-    (void)state;
-    for (size_t i = 0; i < COUNT(bad); i++) {
-        if (text_unbase64(bad[i], strlen(bad[i]), out, &len)) {
-            fail_msg("\"%s\" was taken", bad[i]);
-        }
-        assert_int_equal(len, 42);
-        assert_int_equal(out[0], 7);
-    }
-    assert_false(text_unbase64("Zm\0v", 4, out, &len));
 }
 
 static void uri_encode_leaves_the_unreserved(void **state)
@@ -649,9 +581,6 @@ int main(void)
         cmocka_unit_test(starts_and_ieq_compare_ascii),
         cmocka_unit_test(hex_of_every_byte_comes_back),
         cmocka_unit_test(unhex_refuses_other_digits_and_lengths),
-        cmocka_unit_test(base64_agrees_with_rfc_4648),
-        cmocka_unit_test(base64_of_every_byte_comes_back),
-        cmocka_unit_test(unbase64_is_strict),
         cmocka_unit_test(uri_encode_leaves_the_unreserved),
         cmocka_unit_test(uri_of_every_byte_comes_back),
         cmocka_unit_test(uri_decode_refuses_bad_escapes),

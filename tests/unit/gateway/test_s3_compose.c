@@ -19,6 +19,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/base64.h"
 #include "gateway/s3/upload/s3_compose.h"
 #include "store/documents/s3_attrs.h"
 
@@ -34,11 +35,11 @@ static const enum digest_kind kinds[] = {
 static char *check_of(enum digest_kind kind, const char *p, size_t len)
 {
     uint8_t sum[DIGEST_MAX];
-    char value[TEXT_BASE64_MAX(DIGEST_MAX)];
+    char value[BASE64_MAX(DIGEST_MAX)];
     size_t size = digest_of(kind, p, len, sum);
 
     return mem_printf("%s:%s", s3_checksum_header(kind),
-                      text_base64(sum, size, value));
+                      base64_write(sum, size, value));
 }
 
 static void add(struct s3_compose *c, enum digest_kind kind, const char *p,
@@ -152,7 +153,7 @@ static void expect_full(enum digest_kind kind, bool told, const char *p,
                         size_t a, size_t b, size_t len)
 {
     uint8_t sum[DIGEST_MAX];
-    char want[TEXT_BASE64_MAX(DIGEST_MAX)];
+    char want[BASE64_MAX(DIGEST_MAX)];
     char value[S3_CHECKSUM_TEXT];
     size_t size = digest_of(kind, p, len, sum);
     struct s3_compose c;
@@ -165,7 +166,7 @@ static void expect_full(enum digest_kind kind, bool told, const char *p,
     add(&c, kind, p + a, b - a);
     add(&c, kind, p + b, len - b);
     assert_true(s3_compose_checksum(&c, value));
-    assert_string_equal(value, text_base64(sum, size, want));
+    assert_string_equal(value, base64_write(sum, size, want));
     assert_int_equal(c.kind, kind);
     assert_false(c.composite);
     s3_compose_close(&c);

@@ -17,7 +17,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/text.h"
+#include "crypto/base64.h"
 #include "crypto/prim.h"
 #include "store/identity/session_token.h"
 
@@ -247,7 +247,7 @@ static void keys_follow_from_root_and_id(void **state)
     static const char info[] = "godwit session secret 1";
     struct session_keys k, other;
     uint8_t prk[PRIM_SHA256], secret[30], other_id[SESSION_ID] = {1};
-    char text[TEXT_BASE64_MAX(30)];
+    char text[BASE64_MAX(30)];
 
     (void)state;
     session_keys(root, id, &k);
@@ -257,7 +257,7 @@ static void keys_follow_from_root_and_id(void **state)
     assert_false(session_key_is("GWABC"));
     prim_hkdf_extract(id, sizeof id, root, sizeof root, prk);
     prim_hkdf_expand(prk, info, strlen(info), secret, sizeof secret);
-    assert_string_equal(k.secret_key, text_base64(secret, 30, text));
+    assert_string_equal(k.secret_key, base64_write(secret, 30, text));
     session_keys(root, other_id, &other);
     assert_string_not_equal(k.secret_key, other.secret_key);
     assert_string_not_equal(k.access_key, other.access_key);

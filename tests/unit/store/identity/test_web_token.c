@@ -15,7 +15,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/text.h"
+#include "crypto/base64.h"
 #include "policy/iam_record.h"
 #include "store/identity/web_token.h"
 
@@ -29,8 +29,8 @@ static void put_part(struct buf *out, const char *text)
 {
     char part[2048];
 
-    assert_true(TEXT_BASE64_MAX(strlen(text)) <= sizeof part);
-    text_base64(text, strlen(text), part);
+    assert_true(BASE64_MAX(strlen(text)) <= sizeof part);
+    base64_write(text, strlen(text), part);
     for (char *p = part; *p != '\0' && *p != '='; p++) {
         buf_char(out, *p == '+' ? '-' : *p == '/' ? '_' : *p);
     }
