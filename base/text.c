@@ -33,59 +33,6 @@ bool text_u64(const char *s, uint64_t *out)
     return text_u64_n(s, strlen(s), out);
 }
 
-struct unit {
-    const char *name;
-    uint64_t factor;
-};
-
-/* A number and one of @units, of which the last has a NULL name. */
-static bool number_with_unit(const char *s, const struct unit *units,
-                             uint64_t *out)
-{
-    size_t digits = strspn(s, "0123456789");
-    uint64_t v;
-
-    if (!text_u64_n(s, digits, &v)) {
-        return false;
-    }
-    for (; units->name != NULL; units++) {
-        if (strcmp(s + digits, units->name) == 0) {
-            if (v > UINT64_MAX / units->factor) {
-                return false;
-            }
-            *out = v * units->factor;
-            return true;
-        }
-    }
-    return false;
-}
-
-bool text_size(const char *s, uint64_t *out)
-{
-    static const struct unit units[] = {
-        {"", 1},
-        {"K", (uint64_t)1 << 10},
-        {"KiB", (uint64_t)1 << 10},
-        {"M", (uint64_t)1 << 20},
-        {"MiB", (uint64_t)1 << 20},
-        {"G", (uint64_t)1 << 30},
-        {"GiB", (uint64_t)1 << 30},
-        {"T", (uint64_t)1 << 40},
-        {"TiB", (uint64_t)1 << 40},
-        {NULL, 0},
-    };
-    return number_with_unit(s, units, out);
-}
-
-bool text_duration_ms(const char *s, uint64_t *out)
-{
-    static const struct unit units[] = {
-        {"", 1000},     {"ms", 1},     {"s", 1000}, {"m", 60000},
-        {"h", 3600000}, {"d", DAY_MS}, {NULL, 0},
-    };
-    return number_with_unit(s, units, out);
-}
-
 char *text_size_human(uint64_t bytes, char *out)
 {
     static const char *const units[] = {"B",   "KiB", "MiB", "GiB",

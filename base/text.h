@@ -18,12 +18,6 @@ struct buf;
 bool text_u64(const char *s, uint64_t *out);
 bool text_u64_n(const char *s, size_t len, uint64_t *out);
 
-/* Parses a size such as "4096", "64KiB" or "2TiB". The suffixes K, M, G and T
- * mean the same as KiB, MiB, GiB and TiB. */
-bool text_size(const char *s, uint64_t *out);
-/* Parses a time such as "250ms", "30s", "10m", "24h" or "7d". A bare number
- * means seconds. */
-bool text_duration_ms(const char *s, uint64_t *out);
 /* text_size_human formats a size for people to read, such as "1.5 GiB". @out
  * needs TEXT_SIZE_MAX bytes. */
 #define TEXT_SIZE_MAX 24

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/settings/typed.h"
 #include "base/text.h"
 
 /* Removes every option @name from @argv. Returns the last value, or NULL. */
@@ -65,7 +66,7 @@ int own_options_of_put(int *argc, char **argv, struct buf *fields,
     if (start != NULL) {
         buf_printf(fields, "x-godwit-start: %s\r\n", text_iso8601(ms, time));
     }
-    if (duration != NULL && !text_duration_ms(duration, &ms)) {
+    if (duration != NULL && typed_duration_ms(duration, &ms) != nullptr) {
         return err_set(err, ERR_BAD_INPUT,
                        "--duration: must be a time such as 10s or 1500ms");
     }

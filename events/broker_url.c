@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/settings/typed.h"
 #include "base/text.h"
 
 #define TIMEOUT_MS 10000 /* as for HTTP targets */
@@ -368,7 +369,7 @@ static int check_common(struct broker_url *u, struct err *err)
     }
     u->timeout_ms = TIMEOUT_MS;
     if (timeout != NULL &&
-        (!text_duration_ms(timeout, &u->timeout_ms) ||
+        (!typed_short_duration_ms(timeout, &u->timeout_ms) ||
          u->timeout_ms < TIMEOUT_MIN_MS || u->timeout_ms > TIMEOUT_MAX_MS)) {
         return refuse(err, "timeout must be between 1s and 60s");
     }

@@ -10,6 +10,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/settings/typed.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "policy/metadata.h"
@@ -66,7 +67,7 @@ static int read_size(const struct member *m, void *field,
 {
     uint64_t v;
     bool ok = (n->kind == JSON_NUMBER && text_u64(n->text, &v)) ||
-              (n->kind == JSON_STRING && text_size(n->text, &v));
+              (n->kind == JSON_STRING && typed_short_size(n->text, &v));
 
     if (!ok || v < m->min || v > m->max) {
         return bad(err, m->name, m->rule);
@@ -106,7 +107,7 @@ static int read_time(const struct member *m, void *field,
                  m->rule);
         return bad(err, m->name, rule);
     }
-    return n->kind == JSON_STRING && text_duration_ms(n->text, ms) &&
+    return n->kind == JSON_STRING && typed_short_duration_ms(n->text, ms) &&
                    *ms >= m->min && *ms <= m->max
                ? 0
                : bad(err, m->name, m->rule);

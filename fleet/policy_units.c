@@ -20,12 +20,12 @@ static const struct quantity {
     } units[5]; /* in falling order, down to the factor 1 */
 } quantities[] = {
     {{"max_bytes", "flash_budget", "rate", "day", "month", "size"},
-     text_size,
+     typed_short_size,
      typed_size,
      {{"GiB", GIB}, {"MiB", MIB}, {"KiB", KIB}, {"", 1}}},
     {{"deadline", "wait", "commit_delay", "report", "idle_report", "age",
       "length"},
-     text_duration_ms,
+     typed_short_duration_ms,
      typed_duration_ms,
      {{"d", DAY_MS}, {"h", HOUR_MS}, {"m", MINUTE_MS}, {"s", 1000}, {"ms", 1}}},
 };

@@ -24,8 +24,8 @@ struct err;
 enum config_type {
     CONFIG_BOOL,     /* bool; a flag without a value means true */
     CONFIG_UINT,     /* uint64_t */
-    CONFIG_SIZE,     /* uint64_t, in bytes; parsed by text_size */
-    CONFIG_DURATION, /* uint64_t, in ms; parsed by text_duration_ms */
+    CONFIG_SIZE,     /* uint64_t, in bytes; parsed by typed_size */
+    CONFIG_DURATION, /* uint64_t, in ms; parsed by typed_duration_ms */
     CONFIG_STRING,   /* char * */
     CONFIG_LIST,     /* struct config_list; the flag may be repeated */
 };

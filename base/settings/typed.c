@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/names.h"
 #include "base/text.h"
 #include "base/units.h"
 
@@ -179,6 +180,23 @@ const char *typed_duration_ms(const char *s, uint64_t *out)
     } while (cause == NULL && *s != '\0');
     *out = cause == NULL ? sum : *out;
     return cause;
+}
+
+bool typed_short_size(const char *s, uint64_t *out)
+{
+    static const char *const units[] = {"",  "K",   "KiB", "M",   "MiB",
+                                        "G", "GiB", "T",   "TiB", nullptr};
+
+    return names_have(units, s + strspn(s, DIGITS)) &&
+           typed_size(s, out) == nullptr;
+}
+
+bool typed_short_duration_ms(const char *s, uint64_t *out)
+{
+    static const char *const units[] = {"", "ms", "s", "m", "h", "d", nullptr};
+
+    return names_have(units, s + strspn(s, DIGITS)) &&
+           typed_duration_ms(s, out) == nullptr;
 }
 
 char *typed_duration_words(uint64_t ms, char *out)

@@ -1,10 +1,8 @@
 /* typed.h: reads sizes and durations as people type them.
  *
- * Options, settings and queries use these. Stored documents keep the short
- * forms of text.h, because older servers and agents must read them too.
- *
- * Each function returns NULL on success. Otherwise it leaves *@out alone and
- * returns the cause, which is "" if the text is nothing of the kind.
+ * typed_size and typed_duration_ms return NULL on success. Otherwise they leave
+ * *@out alone and return the cause, which is "" if the text is nothing of the
+ * kind.
  *
  * Threads: any.
  */
@@ -22,6 +20,13 @@ const char *typed_size(const char *s, uint64_t *out);
  * seconds. Years have 365.25 days and are rounded up to whole days, so that
  * they are never shorter than those of the calendar. */
 const char *typed_duration_ms(const char *s, uint64_t *out);
+
+/* These take only the short forms: a whole number, alone or with one of the
+ * units K, KiB, M, MiB, G, GiB, T and TiB, or ms, s, m, h and d. Stored
+ * documents must keep to them, because agents of every release read those, and
+ * because applying the log must always give the same result. */
+[[nodiscard]] bool typed_short_size(const char *s, uint64_t *out);
+[[nodiscard]] bool typed_short_duration_ms(const char *s, uint64_t *out);
 
 /* Repeats a duration in words, exactly: "6 minutes", "1 day 12 hours" or
  * "7 years". @out needs TYPED_WORDS_MAX bytes. */

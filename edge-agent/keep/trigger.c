@@ -10,6 +10,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/settings/typed.h"
 #include "base/text.h"
 #include "base/units.h"
 
@@ -23,7 +24,7 @@ static int set_span(uint64_t *out, const char *name, const char *value,
 {
     uint64_t ms = 0;
 
-    if (!text_duration_ms(value, &ms) || ms > SPAN_MAX_MS) {
+    if (typed_duration_ms(value, &ms) != nullptr || ms > SPAN_MAX_MS) {
         return err_set(err, ERR_BAD_INPUT,
                        "%s: must be a duration of at most a day, such as 30s",
                        name);

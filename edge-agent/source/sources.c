@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/settings/typed.h"
 #include "base/text.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake_keep.h"
@@ -119,7 +120,7 @@ static int add_tail(struct sources *s, const struct lines_options *o,
 static bool read_interval(const char *from, const char *end, uint64_t *ms)
 {
     char *text = mem_strndup(from, (size_t)(end - from));
-    bool good = *text == '@' && text_duration_ms(text + 1, ms) &&
+    bool good = *text == '@' && typed_duration_ms(text + 1, ms) == nullptr &&
                 *ms >= INTERVAL_MIN_MS && *ms <= INTERVAL_MAX_MS;
 
     free(text);

@@ -15,6 +15,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/settings/typed.h"
 #include "base/text.h"
 
 #define UNTOUCHED 0x5a5a5a5a5a5a5a5aull
@@ -101,8 +102,8 @@ static void sizes_have_binary_units(void **state)
     };
 
     (void)state;
-    expect_numbers(text_size, good, COUNT(good));
-    expect_refused(text_size, bad, COUNT(bad));
+    expect_numbers(typed_short_size, good, COUNT(good));
+    expect_refused(typed_short_size, bad, COUNT(bad));
 }
 
 static void durations_default_to_seconds(void **state)
@@ -126,8 +127,8 @@ static void durations_default_to_seconds(void **state)
     };
 
     (void)state;
-    expect_numbers(text_duration_ms, good, COUNT(good));
-    expect_refused(text_duration_ms, bad, COUNT(bad));
+    expect_numbers(typed_short_duration_ms, good, COUNT(good));
+    expect_refused(typed_short_duration_ms, bad, COUNT(bad));
 }
 
 static void human_sizes_have_one_decimal_at_most(void **state)
