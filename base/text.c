@@ -2,13 +2,12 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/buf.h"
+#include "base/calendar.h"
 #include "base/clock.h"
 #include "base/units.h"
-
-#define YEAR_FIRST 1970 /* of times that can be told */
-#define YEAR_LAST 9999  /* of four digits */
 
 bool text_u64_n(const char *s, size_t len, uint64_t *out)
 {
@@ -289,87 +288,23 @@ bool text_utf8(const void *p, size_t len)
     return true;
 }
 
-/* Dates are computed here and not by the C library, whose answers depend on
- * the locale and the time zone. */
+/* ---- writing times ----
+ * A listing has thousands of them, so this does without strftime. */
 
-struct date {
-    unsigned year, month, day; /* month and day from 1 */
-    unsigned hour, minute, second, ms;
-    int east; /* of GMT, minutes; where a form has a zone */
-};
-
-static const char *const month_names[] = {"Jan", "Feb", "Mar", "Apr",
-                                          "May", "Jun", "Jul", "Aug",
-                                          "Sep", "Oct", "Nov", "Dec"};
-static const char *const day_names[] = {
-    "Sunday",   "Monday", "Tuesday",  "Wednesday",
-    "Thursday", "Friday", "Saturday",
-};
-
-static bool leap_year(unsigned year)
+static struct tm tm_of(uint64_t time_ms)
 {
-    return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-}
+    struct calendar_date date = calendar_date_of(time_ms / DAY_MS);
+    int seconds = (int)(time_ms % DAY_MS / 1000);
 
-static unsigned month_days(unsigned year, unsigned month)
-{
-    static const unsigned char days[] = {31, 28, 31, 30, 31, 30,
-                                         31, 31, 30, 31, 30, 31};
-    return month == 2 && leap_year(year) ? 29 : days[month - 1];
-}
-
-/* Days from 1970-01-01 to the first day of @year. */
-static uint64_t year_days(uint64_t year)
-{
-    uint64_t y = year - 1;
-    return (year - YEAR_FIRST) * 365 + (y / 4 - 1969 / 4) -
-           (y / 100 - 1969 / 100) + (y / 400 - 1969 / 400);
-}
-
-/* Years begin on 1 March here, so that a leap day is the last of its year.
- * Source: H. Hinnant, "chrono-Compatible Low-Level Date Algorithms". */
-static void date_of(uint64_t time_ms, struct date *d)
-{
-    uint64_t days = time_ms / DAY_MS + 719468; /* since 0000-03-01 */
-    uint64_t ms = time_ms % DAY_MS;
-    unsigned in_era = (unsigned)(days % 146097); /* of 400 years */
-    unsigned year =
-        (in_era - in_era / 1460 + in_era / 36524 - in_era / 146096) / 365;
-    unsigned in_year = in_era - (365 * year + year / 4 - year / 100);
-    unsigned month = (5 * in_year + 2) / 153; /* 0 is March */
-
-    d->year = (unsigned)(days / 146097 * 400) + year + (month >= 10);
-    d->month = month < 10 ? month + 3 : month - 9;
-    d->day = in_year - (153 * month + 2) / 5 + 1;
-    d->hour = (unsigned)(ms / 3600000);
-    d->minute = (unsigned)(ms / 60000 % 60);
-    d->second = (unsigned)(ms / 1000 % 60);
-    d->ms = (unsigned)(ms % 1000);
-}
-
-/* Leap seconds (:60) are refused: no time here can hold one. */
-static bool date_ms(const struct date *d, uint64_t *time_ms)
-{
-    uint64_t days;
-
-    if (d->year < YEAR_FIRST || d->year > YEAR_LAST || d->month < 1 ||
-        d->month > 12 || d->day < 1 || d->day > month_days(d->year, d->month) ||
-        d->hour > 23 || d->minute > 59 || d->second > 59) {
-        return false;
-    }
-    days = year_days(d->year) + d->day - 1;
-    for (unsigned m = 1; m < d->month; m++) {
-        days += month_days(d->year, m);
-    }
-    *time_ms = days * DAY_MS + d->hour * (uint64_t)3600000 +
-               d->minute * (uint64_t)60000 + d->second * (uint64_t)1000 + d->ms;
-    return true;
-}
-
-/* 0 is Sunday; 1970-01-01 was a Thursday. */
-static unsigned weekday(uint64_t time_ms)
-{
-    return (unsigned)((time_ms / DAY_MS + 4) % 7);
+    return (struct tm){
+        .tm_year = (int)date.year - 1900,
+        .tm_mon = (int)date.month - 1,
+        .tm_mday = (int)date.day,
+        .tm_wday = (int)((time_ms / DAY_MS + 4) % 7), /* from a Thursday */
+        .tm_hour = seconds / 3600,
+        .tm_min = seconds / 60 % 60,
+        .tm_sec = seconds % 60,
+    };
 }
 
 /* Decimal digits of @v, at least @width of them; gives what is behind them. */
@@ -397,147 +332,164 @@ static char *put_text(char *out, const char *text)
 }
 
 /* "01:02:03", with @separator between them unless it is "". */
-static char *put_clock(char *out, const struct date *d, const char *separator)
+static char *put_clock(char *out, const struct tm *tm, const char *separator)
 {
-    out = put_text(put_padded(out, d->hour, 2), separator);
-    out = put_text(put_padded(out, d->minute, 2), separator);
-    return put_padded(out, d->second, 2);
+    out = put_text(put_padded(out, tm->tm_hour, 2), separator);
+    out = put_text(put_padded(out, tm->tm_min, 2), separator);
+    return put_padded(out, tm->tm_sec, 2);
 }
 
-static char *put_day(char *out, const struct date *d, const char *separator)
+static char *put_day(char *out, const struct tm *tm, const char *separator)
 {
-    out = put_text(put_padded(out, d->year, 4), separator);
-    out = put_text(put_padded(out, d->month, 2), separator);
-    return put_padded(out, d->day, 2);
+    out = put_text(put_padded(out, tm->tm_year + 1900, 4), separator);
+    out = put_text(put_padded(out, tm->tm_mon + 1, 2), separator);
+    return put_padded(out, tm->tm_mday, 2);
 }
 
 char *text_iso8601(uint64_t time_ms, char *out)
 {
-    struct date d;
-    char *p;
+    struct tm tm = tm_of(time_ms);
+    char *p = put_text(put_day(out, &tm, "-"), "T");
 
-    date_of(time_ms, &d);
-    p = put_text(put_day(out, &d, "-"), "T");
-    p = put_text(put_clock(p, &d, ":"), ".");
-    strcpy(put_padded(p, d.ms, 3), "Z");
+    p = put_text(put_clock(p, &tm, ":"), ".");
+    strcpy(put_padded(p, (unsigned)(time_ms % 1000), 3), "Z");
     return out;
 }
 
 char *text_basic8601(uint64_t time_ms, char *out)
 {
-    struct date d;
-    char *p;
+    struct tm tm = tm_of(time_ms);
+    char *p = put_text(put_day(out, &tm, ""), "T");
 
-    date_of(time_ms, &d);
-    p = put_text(put_day(out, &d, ""), "T");
-    strcpy(put_clock(p, &d, ""), "Z");
+    strcpy(put_clock(p, &tm, ""), "Z");
     return out;
 }
 
 char *text_http_date(uint64_t time_ms, char *out)
 {
-    struct date d;
-    char *p = out;
+    static const char days[][4] = {"Sun", "Mon", "Tue", "Wed",
+                                   "Thu", "Fri", "Sat"};
+    static const char months[][4] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                     "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+    struct tm tm = tm_of(time_ms);
+    char *p = put_text(put_text(out, days[tm.tm_wday]), ", ");
 
-    date_of(time_ms, &d);
-    memcpy(p, day_names[weekday(time_ms)], 3);
-    p = put_text(put_padded(put_text(p + 3, ", "), d.day, 2), " ");
-    p = put_text(put_text(p, month_names[d.month - 1]), " ");
-    p = put_text(put_padded(p, d.year, 4), " ");
-    strcpy(put_clock(p, &d, ":"), " GMT");
+    p = put_text(put_padded(p, tm.tm_mday, 2), " ");
+    p = put_text(put_text(p, months[tm.tm_mon]), " ");
+    p = put_text(put_padded(p, tm.tm_year + 1900, 4), " ");
+    strcpy(put_clock(p, &tm, ":"), " GMT");
     return out;
 }
 
-/* Scanners move *@s past what they read. */
+/* ---- reading times ----
+ * No program here calls setlocale, so days and months have English names. */
 
-static bool scan_literal(const char **s, const char *literal)
+/* Reads the beginning of @s by @format, and returns the rest, or NULL. strptime
+ * also takes 31 February, a leap second, a wrong weekday and missing zeros. So
+ * the time, when written by @spelling, must give the same text again. */
+static const char *scan_spelt(const char *s, const char *format,
+                              const char *spelling, uint64_t *time_ms)
 {
-    if (!text_starts(*s, literal)) {
+    struct tm tm = {.tm_year = 70, .tm_mday = 1};
+    const char *rest = strptime(s, format, &tm);
+    struct calendar_date date;
+    char again[TEXT_TIME_MAX];
+    size_t len;
+
+    if (rest == nullptr) {
+        return nullptr;
+    }
+    if (strstr(format, "%y") != nullptr) {
+        /* RFC 9110 asks for the latest year that is at most 50 years away. */
+        int last = tm_of(clock_real_ms()).tm_year + 50;
+
+        tm.tm_year = last - (last - tm.tm_year % 100) % 100;
+    }
+    if (tm.tm_year < 70) {
+        return nullptr;
+    }
+    date = (struct calendar_date){tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday};
+    *time_ms = calendar_days_of(date) * DAY_MS +
+               (uint64_t)(tm.tm_hour * 3600 + tm.tm_min * 60 + tm.tm_sec) * 1000;
+    tm = tm_of(*time_ms);
+    len = strftime(again, sizeof again, spelling, &tm);
+    return len == (size_t)(rest - s) && memcmp(again, s, len) == 0 ? rest
+                                                                   : nullptr;
+}
+
+static const char *scan(const char *s, const char *format, uint64_t *time_ms)
+{
+    return scan_spelt(s, format, format, time_ms);
+}
+
+static bool parse_whole(const char *s, const char *format, uint64_t *time_ms)
+{
+    uint64_t ms;
+    const char *rest = scan(s, format, &ms);
+
+    if (rest == nullptr || *rest != '\0') {
         return false;
     }
-    *s += strlen(literal);
+    *time_ms = ms;
     return true;
 }
 
-static bool scan_digits(const char **s, unsigned count, unsigned *out)
+/* Converts @wall_ms to UTC. @zone is a sign, and then a time in @format. */
+static bool parse_offset(const char *zone, const char *format, uint64_t wall_ms,
+                         uint64_t *time_ms)
 {
-    unsigned v = 0;
+    uint64_t offset_ms;
 
-    for (unsigned i = 0; i < count; i++) {
-        char c = (*s)[i];
-        if (c < '0' || c > '9') {
-            return false;
-        }
-        v = v * 10 + (unsigned)(c - '0');
-    }
-    *s += count;
-    *out = v;
-    return true;
-}
-
-static bool scan_month(const char **s, unsigned *month)
-{
-    for (unsigned i = 0; i < 12; i++) {
-        if (scan_literal(s, month_names[i])) {
-            *month = i + 1;
-            return true;
-        }
-    }
-    return false;
-}
-
-/* "01:02:03" */
-static bool scan_clock(const char **s, struct date *d)
-{
-    return scan_digits(s, 2, &d->hour) && scan_literal(s, ":") &&
-           scan_digits(s, 2, &d->minute) && scan_literal(s, ":") &&
-           scan_digits(s, 2, &d->second);
-}
-
-/* ".5", ".123456789": what is finer than milliseconds is cut off. */
-static bool scan_fraction(const char **s, unsigned *ms)
-{
-    size_t digits;
-    unsigned v = 0;
-
-    if (**s != '.') {
-        *ms = 0;
-        return true;
-    }
-    digits = strspn(*s + 1, "0123456789");
-    if (digits < 1 || digits > 9) {
+    if ((*zone != '+' && *zone != '-') ||
+        !parse_whole(zone + 1, format, &offset_ms) ||
+        (*zone == '+' && offset_ms > wall_ms)) {
         return false;
     }
-    for (size_t i = 0; i < 3; i++) {
-        v = v * 10 + (i < digits ? (unsigned)((*s)[1 + i] - '0') : 0);
-    }
-    *s += 1 + digits;
-    *ms = v;
+    *time_ms = *zone == '+' ? wall_ms - offset_ms : wall_ms + offset_ms;
     return true;
 }
 
 bool text_parse_basic8601(const char *s, uint64_t *time_ms)
 {
-    struct date d = {0};
-
-    return scan_digits(&s, 4, &d.year) && scan_digits(&s, 2, &d.month) &&
-           scan_digits(&s, 2, &d.day) && scan_literal(&s, "T") &&
-           scan_digits(&s, 2, &d.hour) && scan_digits(&s, 2, &d.minute) &&
-           scan_digits(&s, 2, &d.second) && scan_literal(&s, "Z") && *s == 0 &&
-           date_ms(&d, time_ms);
+    return parse_whole(s, "%Y%m%dT%H%M%SZ", time_ms);
 }
 
-static bool scan_day(const char **s, struct date *d)
+bool text_parse_rfc3339(const char *s, uint64_t *time_ms)
 {
-    return scan_digits(s, 4, &d->year) && scan_literal(s, "-") &&
-           scan_digits(s, 2, &d->month) && scan_literal(s, "-") &&
-           scan_digits(s, 2, &d->day);
+    char format[] = "%Y-%m-%dT%H:%M:%S";
+    const char *between = strpbrk(s, "Tt ");
+    uint64_t ms;
+
+    if (between == nullptr) {
+        return false;
+    }
+    *strchr(format, 'T') = *between;
+    s = scan(s, format, &ms);
+    if (s == nullptr) {
+        return false;
+    }
+    if (*s == '.') { /* what is finer than milliseconds is cut off */
+        size_t digits = strspn(++s, "0123456789");
+
+        if (digits < 1 || digits > 9) {
+            return false;
+        }
+        for (unsigned worth = 100; digits-- > 0; worth /= 10) {
+            ms += (unsigned)(*s++ - '0') * worth;
+        }
+    }
+    if (text_ieq(s, "Z")) {
+        *time_ms = ms;
+        return true;
+    }
+    return parse_offset(s, "%H:%M", ms, time_ms) ||
+           parse_offset(s, "%H%M", ms, time_ms);
 }
 
-static bool scan_day_and_time(const char **s, struct date *d)
+/* ISO 8601 has neither a space nor lower case. */
+static bool parse_iso_time(const char *s, uint64_t *time_ms)
 {
-    return scan_day(s, d) && scan_literal(s, "T") && scan_clock(s, d) &&
-           scan_fraction(s, &d->ms);
+    return strpbrk(s, " tz") == nullptr && text_parse_rfc3339(s, time_ms);
 }
 
 bool text_parse_iso8601(const char *s, uint64_t *time_ms)
@@ -545,154 +497,43 @@ bool text_parse_iso8601(const char *s, uint64_t *time_ms)
     const uint64_t year_10000_ms = 253402300800000;
     uint64_t ms = 0;
 
-    if (!text_parse_rfc3339(s, &ms) || ms >= year_10000_ms) {
+    if (!parse_iso_time(s, &ms) || ms >= year_10000_ms) {
         return false;
     }
     *time_ms = ms;
     return true;
 }
 
-bool text_parse_rfc3339(const char *s, uint64_t *time_ms)
-{
-    struct date d = {0};
-    unsigned hours = 0, minutes = 0;
-    uint64_t wall_ms, offset_ms;
-    bool west = false;
-
-    if (!scan_day_and_time(&s, &d) || !date_ms(&d, &wall_ms)) {
-        return false;
-    }
-    if (!scan_literal(&s, "Z")) {
-        west = scan_literal(&s, "-");
-        if (!(west || scan_literal(&s, "+")) || !scan_digits(&s, 2, &hours)) {
-            return false;
-        }
-        s += *s == ':';
-        if (!scan_digits(&s, 2, &minutes) || hours > 23 || minutes > 59) {
-            return false;
-        }
-    }
-    offset_ms = (hours * 60 + minutes) * (uint64_t)60000;
-    if (*s != 0 || (!west && offset_ms > wall_ms)) {
-        return false;
-    }
-    *time_ms = west ? wall_ms + offset_ms : wall_ms - offset_ms;
-    return true;
-}
-
 bool text_parse_day_or_time(const char *s, uint64_t *time_ms)
 {
-    struct date d = {0};
-    const char *rest = s;
-
-    return scan_day(&rest, &d) && *rest == 0 ? date_ms(&d, time_ms)
-                                             : text_parse_rfc3339(s, time_ms);
+    return parse_iso_time(s, time_ms) || parse_whole(s, "%Y-%m-%d", time_ms);
 }
 
-/* " GMT", or " UTC" or " +0130" as in mail. */
-static bool scan_zone(const char **s, int *east)
+/* Mail's zones and days of one digit pass too: many clients write dates so, and
+ * S3 takes them. */
+static bool parse_imf(const char *s, uint64_t *time_ms)
 {
-    bool west = text_starts(*s, " -");
-    unsigned hours, minutes;
+    static const char format[] = "%a, %d %b %Y %H:%M:%S";
+    uint64_t ms;
+    const char *zone = scan(s, format, &ms);
 
-    if (scan_literal(s, " GMT") || scan_literal(s, " UTC")) {
-        *east = 0;
+    if (zone == nullptr) {
+        zone = scan_spelt(s, format, "%a, %-d %b %Y %H:%M:%S", &ms);
+    }
+    if (zone == nullptr || *zone++ != ' ') {
+        return false;
+    }
+    if (strcmp(zone, "GMT") == 0 || strcmp(zone, "UTC") == 0) {
+        *time_ms = ms;
         return true;
     }
-    if (!(scan_literal(s, " +") || scan_literal(s, " -")) ||
-        !scan_digits(s, 2, &hours) || !scan_digits(s, 2, &minutes) ||
-        hours > 23 || minutes > 59) {
-        return false;
-    }
-    *east = (int)(hours * 60 + minutes) * (west ? -1 : 1);
-    return true;
-}
-
-/* " 06 Nov 1994 08:49:37 GMT" after "Sun,". Mail's zones and days of one digit
- * pass too: many clients write dates so, and S3 takes them. */
-static bool parse_imf(const char *s, struct date *d)
-{
-    return scan_literal(&s, " ") &&
-           (scan_digits(&s, 2, &d->day) || scan_digits(&s, 1, &d->day)) &&
-           scan_literal(&s, " ") && scan_month(&s, &d->month) &&
-           scan_literal(&s, " ") && scan_digits(&s, 4, &d->year) &&
-           scan_literal(&s, " ") && scan_clock(&s, d) &&
-           scan_zone(&s, &d->east) && *s == 0;
-}
-
-/* The latest year ending in @yy that is not more than 50 years away, as RFC
- * 9110 asks. Whole years decide: a few months at the edge do not matter. */
-static unsigned full_year(unsigned yy)
-{
-    struct date now;
-    unsigned last;
-
-    date_of(clock_real_ms(), &now);
-    last = now.year + 50;
-    return last - (last % 100 + 100 - yy) % 100;
-}
-
-/* " 06-Nov-94 08:49:37 GMT" after "Sunday," */
-static bool parse_rfc850(const char *s, struct date *d)
-{
-    unsigned yy;
-
-    if (!(scan_literal(&s, " ") && scan_digits(&s, 2, &d->day) &&
-          scan_literal(&s, "-") && scan_month(&s, &d->month) &&
-          scan_literal(&s, "-") && scan_digits(&s, 2, &yy) &&
-          scan_literal(&s, " ") && scan_clock(&s, d) &&
-          scan_literal(&s, " GMT") && *s == 0)) {
-        return false;
-    }
-    d->year = full_year(yy);
-    return true;
-}
-
-/* " Nov  6 08:49:37 1994" after "Sun" */
-static bool parse_asctime(const char *s, struct date *d)
-{
-    return scan_literal(&s, " ") && scan_month(&s, &d->month) &&
-           scan_literal(&s, " ") &&
-           (scan_literal(&s, " ") ? scan_digits(&s, 1, &d->day)
-                                  : scan_digits(&s, 2, &d->day)) &&
-           scan_literal(&s, " ") && scan_clock(&s, d) &&
-           scan_literal(&s, " ") && scan_digits(&s, 4, &d->year) && *s == 0;
+    return parse_offset(zone, "%H%M", ms, time_ms);
 }
 
 bool text_parse_http_date(const char *s, uint64_t *time_ms)
 {
-    struct date d = {0};
-    unsigned day = 0;
-    size_t name_len = strcspn(s, ", ");
-    int64_t east_ms;
-    bool full;
-    uint64_t ms;
-
-    while (day < 7 && strncmp(s, day_names[day], 3) != 0) {
-        day++;
-    }
-    if (day == 7) {
-        return false;
-    }
-    full = name_len == strlen(day_names[day]) &&
-           strncmp(s, day_names[day], name_len) == 0;
-    if (!full && name_len != 3) {
-        return false;
-    }
-    s += name_len;
-    if (!(full        ? *s == ',' && parse_rfc850(s + 1, &d)
-          : *s == ',' ? parse_imf(s + 1, &d)
-                      : parse_asctime(s, &d))) {
-        return false;
-    }
-    /* A date that contradicts its own weekday is no date. */
-    if (!date_ms(&d, &ms) || weekday(ms) != day) {
-        return false;
-    }
-    east_ms = (int64_t)d.east * 60000;
-    if ((int64_t)ms < east_ms) { /* before 1970 */
-        return false;
-    }
-    *time_ms = (uint64_t)((int64_t)ms - east_ms);
-    return true;
+    return parse_imf(s, time_ms) ||
+           parse_whole(s, "%A, %d-%b-%y %H:%M:%S GMT", time_ms) ||
+           parse_whole(s, "%a %b %e %H:%M:%S %Y", time_ms) ||
+           parse_whole(s, "%a %b %d %H:%M:%S %Y", time_ms);
 }

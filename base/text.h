@@ -68,12 +68,15 @@ char *text_basic8601(uint64_t time_ms, char *out); /* 20261123T010203Z */
 /* Formats a time for HTTP, such as "Mon, 23 Nov 2026 01:02:03 GMT". */
 char *text_http_date(uint64_t time_ms, char *out);
 bool text_parse_basic8601(const char *s, uint64_t *time_ms);
-/* Like text_parse_rfc3339, but the year must have four digits in UTC. */
-bool text_parse_iso8601(const char *s, uint64_t *time_ms);
 /* Parses "2026-11-23T01:02:03Z", with or without fractions of a second. It may
- * end in an offset such as +02:00 or -0930 instead of Z. */
+ * end in an offset such as +02:00 or -0930 instead of Z. As RFC 3339 allows, it
+ * may be in lower case, and have a space for the T. */
 bool text_parse_rfc3339(const char *s, uint64_t *time_ms);
-/* The same, or a day such as "2026-11-23", which begins at midnight UTC. */
+/* The same without lower case or a space. The year must have four digits in
+ * UTC. */
+bool text_parse_iso8601(const char *s, uint64_t *time_ms);
+/* Parses a time of ISO 8601, or a day such as "2026-11-23", which begins at
+ * midnight UTC. */
 bool text_parse_day_or_time(const char *s, uint64_t *time_ms);
 /* Parses an HTTP date in any of the three forms of RFC 9110 section 5.6.7. In
  * the usual form (IMF-fixdate), the time zones of RFC 5322 are accepted as well

@@ -48,34 +48,13 @@ bool reading_double(const char *text, double *out)
     return errno == 0 && end != text && *end == '\0';
 }
 
-/* Returns true if the reading's time then says all that the member does. */
+/* Returns true if the reading's time then says all that the member does. A time
+ * that is spelt as the agent never does is a log's own, and stays a member. */
 static bool take_time(struct reading *r, const struct json_node *m)
 {
     return strcmp(m->name, "time") == 0 && m->kind == JSON_STRING &&
            text_parse_rfc3339(m->text, &r->time_ms) &&
-           strlen(m->text) <= TIME_LEN;
-}
-
-/* RFC 3339 also allows lower case, and a space in place of the T. The agent
- * writes neither, so only a log line has such a time. */
-static void take_loose_time(struct reading *r, const struct json_node *m)
-{
-    char *text;
-
-    if (strcmp(m->name, "time") != 0 || m->kind != JSON_STRING ||
-        strpbrk(m->text, " tz") == NULL) {
-        return;
-    }
-    text = mem_strdup(m->text);
-    for (char *c = text; *c != '\0'; c++) {
-        if (*c == ' ' || *c == 't') {
-            *c = 'T';
-        } else if (*c == 'z') {
-            *c = 'Z';
-        }
-    }
-    (void)text_parse_rfc3339(text, &r->time_ms); /* or it stays the object's */
-    free(text);
+           strlen(m->text) <= TIME_LEN && strpbrk(m->text, " tz") == nullptr;
 }
 
 /* ---- one line ---- */
@@ -163,7 +142,6 @@ static void take_logged(struct reading *r, const struct json_node *line)
     r->value = line;
     for (const struct json_node *m = line->first; m != NULL; m = m->next) {
         if (!take_time(r, m)) {
-            take_loose_time(r, m);
             reading_add(r, m->name, m, NULL);
         }
     }

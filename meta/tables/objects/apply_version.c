@@ -8,6 +8,7 @@
  * Versioning", "Adding objects to versioning-suspended buckets", "Deleting
  * object versions", "Locking objects with Object Lock".
  */
+#include "base/calendar.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/units.h"
@@ -534,46 +535,14 @@ int version_remove(struct step *s, uint64_t bucket,
 
 /* ---- Object Lock ---- */
 
-/* Days since 1970 of a day in the Gregorian calendar, and back: the algorithms
- * of Howard Hinnant, "chrono-compatible low-level date algorithms". */
-static int64_t days_of(int64_t y, unsigned m, unsigned d)
-{
-    int64_t era;
-    unsigned yoe, doy;
-
-    y -= m <= 2;
-    era = y / 400;
-    yoe = (unsigned)(y - era * 400);
-    doy = (153 * (m > 2 ? m - 3 : m + 9) + 2) / 5 + d - 1;
-    return era * 146097 + (int64_t)(yoe * 365 + yoe / 4 - yoe / 100 + doy) -
-           719468;
-}
-
-static void date_of(int64_t days, int64_t *y, unsigned *m, unsigned *d)
-{
-    int64_t era;
-    unsigned doe, yoe, doy, mp;
-
-    days += 719468;
-    era = days / 146097;
-    doe = (unsigned)(days - era * 146097);
-    yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
-    doy = doe - (365 * yoe + yoe / 4 - yoe / 100);
-    mp = (5 * doy + 2) / 153;
-    *d = doy - (153 * mp + 2) / 5 + 1;
-    *m = mp < 10 ? mp + 3 : mp - 9;
-    *y = (int64_t)yoe + era * 400 + (*m <= 2);
-}
-
 /* The same day @years later; of 29 February the first of March, so that nothing
  * is retained shorter than it was said. */
 static uint64_t add_years(uint64_t time_ms, uint32_t years)
 {
-    int64_t y;
-    unsigned m, d;
+    struct calendar_date date = calendar_date_of(time_ms / DAY_MS);
 
-    date_of((int64_t)(time_ms / DAY_MS), &y, &m, &d);
-    return (uint64_t)days_of(y + years, m, d) * DAY_MS + time_ms % DAY_MS;
+    date.year += years;
+    return calendar_days_of(date) * DAY_MS + time_ms % DAY_MS;
 }
 
 /* The default of the bucket. */

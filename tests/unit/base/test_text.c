@@ -411,6 +411,12 @@ static void a_time_may_have_an_offset_or_be_a_day(void **state)
         assert_false(text_parse_day_or_time(bad[i], &ms));
     }
     assert_false(text_parse_rfc3339("2024-02-29", &ms));
+    assert_true(text_parse_rfc3339("2026-11-23 03:02:03.456+02:00", &ms));
+    assert_int_equal(ms, T2026);
+    assert_true(text_parse_rfc3339("2026-11-23t01:02:03z", &ms));
+    assert_int_equal(ms, T2026 - 456);
+    assert_false(text_parse_rfc3339("2026-11-23  01:02:03Z", &ms));
+    assert_false(text_parse_day_or_time("2026-11-23 01:02:03Z", &ms));
 }
 
 static void iso8601_refuses_the_rest(void **state)
