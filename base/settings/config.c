@@ -17,7 +17,6 @@
 
 #define ROWS_MAX 256    /* whose repetition in a file is noticed */
 #define KEY_ENDS " \t:" /* what other formats put after a key */
-#define CONFIG_FILE_MAX ((size_t)1 << 20)
 #define HELP_COLUMN 28 /* where help's sentences start */
 #define HELP_WIDTH 79  /* and where they end */
 
@@ -422,28 +421,31 @@ static int set_line(const struct config_row *table, void *config, char *line,
     return config_set(table, config, line, value, err);
 }
 
+int config_text(const struct config_row *table, void *config, const char *path,
+                char *text, struct err *err)
+{
+    bool seen[ROWS_MAX] = {false};
+
+    for (unsigned number = 1; text != nullptr; number++) {
+        int rc = set_line(table, config, strsep(&text, "\n"), seen, err);
+
+        if (rc != 0) {
+            return err_wrap(err, rc, "%s:%u", path, number);
+        }
+    }
+    return 0;
+}
+
 int config_file(const struct config_row *table, void *config, const char *path,
                 struct err *err)
 {
-    struct buf text = {0};
-    unsigned number = 1;
-    bool seen[ROWS_MAX] = {false};
-    char *line;
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
     int rc = text_file_read(path, CONFIG_FILE_MAX, "#", &text, err);
 
-    for (line = (char *)text.data; line != NULL && rc == 0; number++) {
-        char *end = strchr(line, '\n');
-        if (end != NULL) {
-            *end++ = 0;
-        }
-        rc = set_line(table, config, line, seen, err);
-        if (rc != 0) {
-            rc = err_wrap(err, rc, "%s:%u", path, number);
-        }
-        line = end;
+    if (rc != 0) {
+        return rc;
     }
-    buf_free(&text);
-    return rc;
+    return config_text(table, config, path, (char *)text.data, err);
 }
 
 static bool is_number(const struct config_row *row)

@@ -71,10 +71,15 @@ int config_set(const struct config_row *table, void *config, const char *key,
 int config_args(const struct config_row *table, void *config, int argc,
                 char **argv, int *rest, struct err *err);
 
+#define CONFIG_FILE_MAX ((size_t)1 << 20)
+
 /* Reads settings from the file @path. An error message names the file and
  * line. */
 int config_file(const struct config_row *table, void *config, const char *path,
                 struct err *err);
+/* The same for @text, which was read from @path. It overwrites the text. */
+int config_text(const struct config_row *table, void *config, const char *path,
+                char *text, struct err *err);
 
 /* These functions append a description of the settings to @out: config_help as
  * text for --help, and config_man as roff for a man page. */
