@@ -277,7 +277,7 @@ CLUSTER_TESTS := $(sort $(wildcard tests/cluster/test_*.py))
 MODEL_TESTS := $(sort $(wildcard tests/model/test_*.py))
 PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS) $(MODEL_TESTS)
 # Variants of the server, which Python tests start.
-TEST_SERVERS := $(B)/tests/godwit-next $(B)/tests/godwit-advancing
+TEST_SERVERS := $(B)/tests/godwit-next $(B)/tests/godwit-older $(B)/tests/godwit-advancing
 .PHONY: unit unit-built test-servers portable e2e cluster sim
 test-servers: $(TEST_SERVERS)
 .PHONY: test test-all test-rest units tools quick-unit-built quick-built rest-built all-built
@@ -338,6 +338,15 @@ $(B)/tests/format-next.o: meta/format.c Makefile
 	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=15 \
 	    $(ALL_CFLAGS) -c -o $@ $<
 $(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(INSTRUMENTS) $(call link_archives,cli)
+	@echo "  LD    $@"
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
+
+# The program under the name and format of a release that is too old to run beside this one.
+$(B)/tests/format-older.o: meta/format.c Makefile
+	@mkdir -p $(@D)
+	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"0.7.0"' -DGODWIT_FORMAT=13 \
+	    $(ALL_CFLAGS) -c -o $@ $<
+$(B)/tests/godwit-older: $(B)/cli/main.o $(B)/tests/format-older.o $(INSTRUMENTS) $(call link_archives,cli)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 

@@ -204,8 +204,10 @@ static int check_clone(const struct cluster *c, struct err *err)
 static int open_net(struct cluster *c, const struct cluster_options *o,
                     struct err *err)
 {
-    struct net_options no = {
-        .listen = o->listen, .on_clone = on_clone, .arg = c};
+    struct net_options no = {.listen = o->listen,
+                             .on_clone = on_clone,
+                             .screen = cluster_screen(),
+                             .arg = c};
     struct tls_context *tls;
     int rc = net_open(&no, &c->net, err);
 
@@ -222,6 +224,9 @@ static int open_net(struct cluster *c, const struct cluster_options *o,
         ca_certs_add(&c->ca, &c->identity.ca_cert);
         net_become(c->net, c->identity.server, tls);
         rc = cluster_load_servers(c, err);
+    }
+    if (rc == 0) {
+        rc = cluster_check_versions(c, err);
     }
     if (rc == 0) {
         rc = renew_ca(c, err);
@@ -425,6 +430,7 @@ void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
     c->workers = workers;
     free(c->endpoint);
     c->endpoint = reachable_endpoint(c, endpoint);
+    cluster_note_start(c);
     cluster_serve_joins(c);
     cluster_serve_pings(c);
     net_start(c->net);

@@ -253,6 +253,20 @@ int cluster_each_saved_server(const struct identity *own,
 int cluster_load_servers(struct cluster *c, struct err *err);
 int cluster_load_partitions(struct cluster *c, struct err *err);
 
+/* ---- versions.c ---- */
+
+#define CLUSTER_PING 1 /* NET_CLUSTER; keeper.c answers it */
+
+/* Returns the screening of connections, whose @arg must be the cluster. */
+struct net_screen cluster_screen(void);
+/* Returns ERR_VERSION if another server runs a release that is too old, unless
+ * this version has run on this folder before. It blocks for some seconds if a
+ * server is silent. Call it before the catalogue is opened. */
+[[nodiscard]] int cluster_check_versions(const struct cluster *c,
+                                         struct err *err);
+/* Records that this version has opened the catalogue. */
+void cluster_note_start(const struct cluster *c);
+
 /* ---- renew.c ---- */
 
 #define CLUSTER_RENEW 2 /* NET_CLUSTER: request and answer are PEM */

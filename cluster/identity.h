@@ -16,7 +16,8 @@
  *
  * The folder also holds the files "drives" (see own_drives.c) and "servers".
  * Each line of "servers" has the form "<id> <address>", and names a peer to
- * contact while the catalogue is not readable yet.
+ * contact while the catalogue is not readable yet. The file "started" has the
+ * version of the last program that opened the catalogue (see versions.c).
  *
  * Keys and certificates are PEM files with mode 0600. server.crt is written
  * last, so the identity is complete once that file exists. An interrupted join

@@ -21,8 +21,7 @@
 #define JOIN_TIMEOUT_MS 15000
 #define VOUCH_MS 300000 /* for the two commands of one join */
 #define SERVERS_FILE_MAX ((size_t)4 << 20)
-#define GIVEN_MAX 2048         /* servers in an answer, within NET_HEAD_MAX */
-#define FORMAT_PREVIOUS_KEYS 3 /* meta/format.h: who has it reads them */
+#define GIVEN_MAX 2048 /* servers in an answer, within NET_HEAD_MAX */
 
 /* ---- addresses on disk ---- */
 
@@ -316,6 +315,45 @@ static int vouch(struct cluster *c, const struct join_question *q,
     return rc;
 }
 
+/* Whoever has no token learns nothing about the servers. The command checks the
+ * token again, in full. */
+static int check_listed(struct cluster *c, const uint8_t hash[META_TOKEN_HASH],
+                        struct err *err)
+{
+    struct meta_token *tokens = NULL;
+    size_t count = 0, i = 0;
+    int rc = meta_token_list(c->meta, &tokens, &count, err);
+
+    while (i < count && mem_diff(tokens[i].hash, hash, META_TOKEN_HASH) != 0) {
+        i++;
+    }
+    free(tokens);
+    return rc == 0 && i == count
+               ? err_set(err, ERR_DENIED, "%s",
+                         command_refusal_text(COMMAND_REFUSED_TOKEN_UNKNOWN))
+               : rc;
+}
+
+/* Refuses a server that is too old, before anything is proposed for it. */
+[[nodiscard]] static int check_version(struct cluster *c,
+                                       const struct join_question *q,
+                                       const struct pki_token *t,
+                                       struct err *err)
+{
+    uint8_t hash[META_TOKEN_HASH];
+    int rc;
+
+    if (q->format >= format_oldest()) {
+        return 0;
+    }
+    digest_of(DIGEST_SHA256, t->secret, sizeof t->secret, hash);
+    rc = gather_is_token(c, t) ? 0 : check_listed(c, hash, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return format_check_version(format_release(q->format), err);
+}
+
 static int read_token(struct cluster *c, const struct ca_cert *ca,
                       const struct join_question *q,
                       uint8_t hash[META_TOKEN_HASH], struct err *err)
@@ -325,6 +363,9 @@ static int read_token(struct cluster *c, const struct ca_cert *ca,
 
     if (rc == 0) {
         rc = check_token(ca, &t, err);
+    }
+    if (rc == 0) {
+        rc = check_version(c, q, &t, err);
     }
     if (rc == 0 && c->identity.ca_key.len == 0) {
         rc = err_set(err, ERR_UNAVAILABLE,
@@ -366,25 +407,6 @@ int cluster_propose(struct cluster *c, struct buf *command,
         *result = p.body;
     }
     return rc;
-}
-
-/* Whoever has no token learns nothing about the servers. The command checks the
- * token again, in full. */
-static int check_listed(struct cluster *c, const uint8_t hash[META_TOKEN_HASH],
-                        struct err *err)
-{
-    struct meta_token *tokens = NULL;
-    size_t count = 0, i = 0;
-    int rc = meta_token_list(c->meta, &tokens, &count, err);
-
-    while (i < count && mem_diff(tokens[i].hash, hash, META_TOKEN_HASH) != 0) {
-        i++;
-    }
-    free(tokens);
-    return rc == 0 && i == count
-               ? err_set(err, ERR_DENIED, "%s",
-                         command_refusal_text(COMMAND_REFUSED_TOKEN_UNKNOWN))
-               : rc;
 }
 
 /* Sets the server and the drives of @a. */
@@ -533,9 +555,6 @@ static int let_in(struct cluster *c, const struct net_request *r,
         }
         a.partitions = (uint16_t)c->partitions;
         c->give_credentials(c->credentials_arg, a.keys);
-        if (q.format < FORMAT_PREVIOUS_KEYS) {
-            join_keys_free(&a.keys[1]);
-        }
         join_answer_encode(&a, out);
         net_peer(c->net, a.server, q.address);
         net_void_keys(c->net, a.server, generation);

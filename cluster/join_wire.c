@@ -286,7 +286,7 @@ int join_answer_decode(const void *p, size_t len, struct join_answer *out,
     return rc;
 }
 
-void join_keys_free(struct cluster_keys *keys)
+static void join_keys_free(struct cluster_keys *keys)
 {
     wipe_text(keys->access_key);
     wipe_text(keys->secret_key);

@@ -2,9 +2,9 @@
  *
  *     NET_JOIN 1 JOIN
  *         question  u8 version (3), u32 format (meta/format.h), text token,
- * text name, text address, text endpoint, text zone, u32 roles, u16 drives,
- *                   then for each: u32 weight, 16 bytes uuid; blob request
- *                   (PEM)
+ *                   text name, text address, text endpoint, text zone,
+ *                   u32 roles, u16 drives, then for each: u32 weight, 16 bytes
+ *                   uuid; blob request (PEM)
  *         answer    u8 version (3), u32 server, blob ca certificate,
  *                   blob ca key (empty but for the meta role), blob root
  *                   keys (32 bytes each, the newest first; none for who only
@@ -15,7 +15,7 @@
  *                   u32 id, text address; and when the catalogue has more
  *                   than one partition, or something follows, u16 how many;
  *                   and while root has two pairs of keys, the previous one:
- *                   text access key, text secret key (not for format 2)
+ *                   text access key, text secret key
  *
  *     NET_JOIN 2 RENEW, of a member whose certificate has ended
  *         question  the request of its join, PEM
@@ -89,6 +89,5 @@ void join_answer_encode(const struct join_answer *a, struct buf *out);
 int join_answer_decode(const void *p, size_t len, struct join_answer *out,
                        struct err *err);
 void join_answer_free(struct join_answer *a); /* wipes the keys */
-void join_keys_free(struct cluster_keys *keys);
 
 #endif

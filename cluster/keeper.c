@@ -30,7 +30,6 @@
 
 #define ROUND_MS 500
 #define FOUNDING_MS 20 /* between looks while there is no cluster yet */
-#define PING_TYPE 1
 #define PING_TIMEOUT_MS 2000
 #define CLOCK_EVERY_MS 15000
 #define CLOCK_AGAIN_MS 1000  /* while it is not taken: too few are heard */
@@ -91,7 +90,7 @@ static void on_request(void *arg, struct net_request *r)
         cluster_answer_server(c, r, by_worker[r->type]);
     } else if (r->type & CLUSTER_RELAYED) {
         cluster_answer_server(c, r, cluster_answer_relayed);
-    } else if (r->type == PING_TYPE) {
+    } else if (r->type == CLUSTER_PING) {
         on_ping(c, r);
     } else if (r->type == CLUSTER_REPLAN) {
         net_reply(c->net, r, cluster_replan(c) ? 0 : ERR_UNAVAILABLE,
@@ -230,7 +229,7 @@ static void ping_all(struct cluster *c)
             continue;
         }
         p->ping = (struct net_call){.service = NET_CLUSTER,
-                                    .type = PING_TYPE,
+                                    .type = CLUSTER_PING,
                                     .head = c->ping.data,
                                     .head_len = c->ping.len,
                                     .timeout_ms = PING_TIMEOUT_MS,
@@ -327,7 +326,7 @@ bool cluster_may_run(struct cluster *c, uint32_t server)
     while (server != c->identity.server && clock_mono_ms() < until_ms &&
            cluster_goes_on(c)) {
         struct net_call call = {.service = NET_CLUSTER,
-                                .type = PING_TYPE,
+                                .type = CLUSTER_PING,
                                 .head = c->ping.data,
                                 .head_len = c->ping.len,
                                 .timeout_ms = PING_TIMEOUT_MS};

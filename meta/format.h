@@ -5,8 +5,10 @@
  * cluster's format is the lowest of them. No server uses a feature of a higher
  * format until all are upgraded.
  *
+ * - Running servers may differ by one release. No server works with one below
+ *   FORMAT_OLDEST (cluster/versions.c), so no code asks for a format up to it.
  * - Decoding tells which format a command needs, by its row, fields and
- * options. meta_propose refuses the command if that format is higher than the
+ *   options. meta_propose refuses the command if that format is higher than the
  *   cluster's. Only the server that proposes a command checks this. The leader
  *   does not check it again, because it may learn of a new format later.
  * - The cluster's format never decreases: the catalogue refuses to register a
@@ -28,6 +30,7 @@
 
 #include <stdint.h>
 
+struct err;
 struct meta_registry;
 
 /* The format of the previous release, which is the oldest that a running server
@@ -38,6 +41,15 @@ constexpr uint32_t FORMAT_OLDEST = 14;
  * format_program returns the program version as text. */
 uint32_t format_own(void);
 const char *format_program(void);
+
+/* Returns FORMAT_OLDEST, except in the tests' program of a lower format. */
+uint32_t format_oldest(void);
+/* Returns the version of the first release that had at least @format, which
+ * must not exceed FORMAT_OLDEST. */
+const char *format_release(uint32_t format);
+/* Returns ERR_VERSION, with a message that names both versions, if a server of
+ * @version is too old to run beside this one. */
+[[nodiscard]] int format_check_version(const char *version, struct err *err);
 
 /* Returns the format needed to apply commands of @type (enum command_type). */
 uint32_t format_of_command(int type);

@@ -13,7 +13,8 @@
  *          7     1  type of operation, as defined by that service
  *          8     8  request id; a reply repeats the id of its request
  *         16     4  in a request, the ms left until it times out;
- *                   in a reply, the status (0 or an ERR_* code)
+ *                   in a reply, the status (0 or an ERR_* code);
+ *                   in a hello, the sender's format
  *         20     4  length of the head, at most NET_HEAD_MAX
  *         24     4  length of the body, at most NET_BODY_MAX
  *         28     4  CRC32C of the head
@@ -42,11 +43,10 @@ enum frame_kind {
     FRAME_PONG = 5,
 };
 
-/* Releases before 0.3 answer every ping with a FRAME_ALIVE. */
 enum frame_ping {
     FRAME_ALIVE = 0,
     /* The first ping on a connection, and its pong. The id is that of the
-     * sender's process. */
+     * sender's process, and the value is its format, or 0 (net/screen.c). */
     FRAME_HELLO = 1,
     FRAME_PROBE = 2, /* the pong repeats the ping's id */
     /* A pong that says that another process has the recipient's identity. */

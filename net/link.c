@@ -186,8 +186,10 @@ static void send_bare(struct link *l, enum frame_kind kind,
 static void send_first(struct link *l, enum frame_kind kind,
                        enum frame_ping type)
 {
-    struct frame f = {
-        .kind = kind, .type = (uint8_t)type, .id = l->net->process_id};
+    struct frame f = {.kind = kind,
+                      .type = (uint8_t)type,
+                      .id = l->net->process_id,
+                      .value = l->net->screen.own_format};
     uint8_t header[FRAME_BYTES];
 
     frame_encode(&f, header);
@@ -210,21 +212,29 @@ static void note_use(struct link *l)
     l->used = true;
 }
 
-/* Takes the hello of the other end. The link may close. */
+void link_end_greeting(struct link *l)
+{
+    l->greeting = false;
+    note_use(l);
+}
+
+/* Takes the hello of the other end. One that takes this server for a stranger
+ * answers with a plain pong instead. The link may close. */
 static void greet(struct link *l, const struct frame *f)
 {
-    enum process_verdict verdict =
-        f->type == FRAME_HELLO && f->id != 0
-            ? process_admit(l, f->id)
-            : PROCESS_ADMITTED; /* an older release */
+    enum process_verdict verdict = f->type == FRAME_HELLO && f->id != 0
+                                       ? process_admit(l, f->id)
+                                       : PROCESS_ADMITTED;
     struct err why;
 
     if (verdict == PROCESS_ADMITTED) {
+        screen_take_hello(l, f->value);
         if (l->peer == NULL) {
             send_first(l, FRAME_PONG, FRAME_HELLO);
         }
-        l->greeting = false;
-        note_use(l);
+        if (l->peer == NULL || screen_passes(l)) {
+            link_end_greeting(l);
+        }
         return;
     }
     if (verdict == PROCESS_CLONE) {
@@ -255,7 +265,7 @@ static void take_pong(struct link *l, const struct frame *f)
             n->on_clone(n->arg, l->server);
         }
         link_fail(l, "it knows another process as this server");
-    } else if (l->greeting) {
+    } else if (l->greeting && l->screening == SCREEN_DUE) {
         greet(l, f);
     } else if (f->type == FRAME_PROBE) {
         process_answered(l, f->id);
@@ -742,6 +752,7 @@ static struct link *link_new(struct lane *lane, int fd, struct peer *p)
     l->tls = net_stream(n, p == NULL);
     list_init(&l->out);
     list_init(&l->flights);
+    list_init(&l->held);
     list_init(&l->due);
     l->fd.fd = fd;
     l->fd.fn = on_events;

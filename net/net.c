@@ -81,9 +81,9 @@ static void serve(struct loop_call *call)
     n->services[service].fn(n->services[service].arg, &in->request);
 }
 
-/* Release 0.1.0 sends other services on the same link as shards. Their handlers
- * must still run on the first lane. */
-static void dispatch(struct incoming *in)
+/* The question of a screening may come on a link for shards. Its handler must
+ * still run on the first lane. */
+void net_dispatch(struct incoming *in)
 {
     struct lane *first = &in->net->lanes[0];
 
@@ -143,7 +143,11 @@ void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
                   NULL, 0, NULL, NULL);
         return;
     }
-    dispatch(in);
+    if (screen_passes(l)) {
+        net_dispatch(in);
+    } else {
+        screen_hold(l, in);
+    }
 }
 
 static void on_answered(struct loop_call *call)
@@ -557,6 +561,7 @@ int net_open(const struct net_options *options, struct net **out,
         options->resolve != NULL ? options->resolve : net_names_resolve;
     n->listen_fd = -1;
     n->on_clone = options->on_clone;
+    n->screen = options->screen;
     n->arg = options->arg;
     n->process_id = rng_u64() | 1;
     list_init(&n->peers);

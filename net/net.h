@@ -69,6 +69,20 @@ enum net_service {
     NET_SERVICES = 8
 };
 
+/* Keeps out the servers whose programs are too old (net/screen.c). Calls to and
+ * from them fail with ERR_UNAVAILABLE, and messages are dropped. All zeros let
+ * every server in. */
+struct net_screen {
+    uint32_t own_format, oldest_format;
+    /* The request, without a head, to which every release replies with its
+     * version. It goes to a server that does not name a sufficient format. */
+    uint8_t service, type;
+    /* Returns 0 if the head of that @reply is acceptable. It gets the @arg of
+     * the options, and may run on any of this module's threads. */
+    int (*validate)(void *arg, uint32_t server, const struct buf *reply,
+                    struct err *err);
+};
+
 struct net_options {
     /* The "ADDR:PORT" to listen on, or NULL to make outgoing calls only. */
     const char *listen;
@@ -89,6 +103,7 @@ struct net_options {
      * server's identity, and was there first. It may be called several times,
      * and on any of this module's threads. It may be NULL. */
     void (*on_clone)(void *arg, uint32_t by);
+    struct net_screen screen;
     void *arg;
 };
 

@@ -4,6 +4,7 @@
  *     lane.c        a thread with its event loop and its links
  *     peer.c        the other servers: addresses, and pauses after failures
  *     process.c     which process speaks for each server
+ *     screen.c      keeps out servers whose programs are too old
  *     names.c       looks up host names
  *     link.c        one connection: its life, and the frames that it reads
  *     link_write.c  the frames that it writes
@@ -106,6 +107,14 @@ struct dial {
 
 enum link_state { LINK_CONNECTING, LINK_SHAKING, LINK_OPEN, LINK_CLOSED };
 
+enum screening : uint8_t {
+    SCREEN_DUE,
+    SCREEN_ASKED,
+    SCREEN_PASSED,
+    SCREEN_REFUSED,
+    SCREEN_UNANSWERED,
+};
+
 struct link {
     struct net *net;
     struct lane *lane; /* stays the same once a request was served */
@@ -119,7 +128,12 @@ struct link {
     uint32_t server;         /* proven; 0: a stranger */
     uint64_t key_generation; /* of its certificate */
     struct process *process; /* of that server; NULL: it has not said which */
-    bool greeting; /* outbound: nothing is sent until the hello is answered */
+    /* Outbound: nothing is sent until the hello is answered, and the other end
+     * has passed the screening. */
+    bool greeting;
+    enum screening screening;
+    struct net_call question; /* for its version; @err says why it is refused */
+    struct list_node held;    /* of struct incoming, until that is answered */
     uint64_t probed_ms; /* when a probe was sent, if nothing came since; or 0 */
     uint64_t since_ms, heard_ms, pinged_ms;
     uint64_t moved_ms; /* bytes in bulk last went out, or any came */
@@ -192,6 +206,7 @@ struct incoming {
     size_t bytes;          /* of both; a handler may step over its head */
     uint32_t era;          /* of the link, when it came */
     struct loop_call call; /* its way to another thread */
+    struct list_node held; /* in link->held */
     bool has_reply_crc, background;
     uint32_t reply_crc;
     struct out_frame *reply;
@@ -206,6 +221,7 @@ struct net {
     int listen_fd; /* until the start; -1: none */
     int (*resolve)(const char *address, char **numeric, struct err *err);
     void (*on_clone)(void *arg, uint32_t by);
+    struct net_screen screen;
     void *arg;
     uint64_t process_id; /* random, not 0 */
     struct pool *bodies; /* of frames that come in */
@@ -294,9 +310,21 @@ enum process_verdict {
 enum process_verdict process_admit(struct link *l, uint64_t id);
 /* The probe that @rival caused was answered on @l. */
 void process_answered(const struct link *l, uint64_t rival);
+/* A process is screened only once, on whichever link comes first. */
+void process_pass(const struct link *l);
+bool process_has_passed(const struct link *l);
 void process_leave(struct link *l);     /* it closes */
 void process_end_alarms(struct net *n); /* those that are old enough */
 void process_free_all(struct net *n);
+
+/* ---- screen.c; the link's lane ---- */
+
+void screen_take_hello(struct link *l, uint32_t format);
+/* Returns true if the other end of @l may take part. If that is not known yet,
+ * it sends the question. */
+bool screen_passes(struct link *l);
+/* Takes a request of a link that has not passed. */
+void screen_hold(struct link *l, struct incoming *in);
 
 /* ---- lane.c ---- */
 
@@ -327,6 +355,8 @@ void link_close(struct link *l, int status, const struct err *why);
 /* Like link_close, but first writes what the socket takes without waiting. */
 void link_finish(struct link *l, int status, const struct err *why);
 void link_fail(struct link *l, const char *text);
+/* The other end may take part, so an outbound link sends what it has queued. */
+void link_end_greeting(struct link *l);
 void link_unref(struct link *l);
 /* Asks for a sign of life because of @rival. Without one the link fails. */
 void link_probe(struct link *l, uint64_t rival);
@@ -356,6 +386,8 @@ void out_frame_free(struct out_frame *o);
 /* A whole frame that asks or tells; takes head and body. */
 void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
                   struct frame_body body);
+/* Gives @in to its service's handler. */
+void net_dispatch(struct incoming *in);
 struct tls_stream *net_stream(struct net *n, bool server);
 
 /* Returns false if there is no memory. These two run on any thread. */

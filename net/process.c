@@ -28,6 +28,7 @@ struct process {
     uint32_t server;
     uint64_t id;
     unsigned links;      /* that are open to it, in either direction */
+    uint64_t passed;     /* the last one that has passed the screening */
     uint64_t rival;      /* the last other process that appeared */
     uint64_t clone;      /* the last one that ran at the same time */
     uint64_t refused_ms; /* 0: no alarm is raised */
@@ -133,6 +134,25 @@ void process_answered(const struct link *l, uint64_t rival)
         l->process->clone = rival;
     }
     pthread_mutex_unlock(&l->net->mutex);
+}
+
+void process_pass(const struct link *l)
+{
+    pthread_mutex_lock(&l->net->mutex);
+    if (l->process != nullptr) {
+        l->process->passed = l->process->id;
+    }
+    pthread_mutex_unlock(&l->net->mutex);
+}
+
+bool process_has_passed(const struct link *l)
+{
+    bool has;
+
+    pthread_mutex_lock(&l->net->mutex);
+    has = l->process != nullptr && l->process->passed == l->process->id;
+    pthread_mutex_unlock(&l->net->mutex);
+    return has;
 }
 
 void process_leave(struct link *l)
