@@ -305,7 +305,7 @@ static int from_file(const char *path, const char *profile,
                      struct credentials *out, struct err *err)
 {
     struct buf text = {0};
-    int rc = text_file_read(path, CREDENTIALS_FILE_MAX, "#;", &text, err);
+    int rc = text_file_read(path, CREDENTIALS_FILE_MAX, &text, err);
 
     if (rc == 0) {
         rc = credentials_parse((char *)text.data, text.len, profile, out, err);
@@ -345,7 +345,7 @@ static int add_settings(const char *path, const char *section,
 {
     struct buf text = {0};
     int rc = path != NULL
-                 ? text_file_read(path, CREDENTIALS_FILE_MAX, "#;", &text, err)
+                 ? text_file_read(path, CREDENTIALS_FILE_MAX, &text, err)
                  : ERR_NOT_FOUND;
 
     if (rc == 0) {

@@ -106,7 +106,7 @@ int http_client_trust_also(const char *path, struct err *err)
 {
     X509_STORE *trial = X509_STORE_new();
     struct buf text = {0};
-    int rc = text_file_read(path, CA_FILE_MAX, TEXT_FILE_ANY_BYTES, &text, err);
+    int rc = text_file_read_bytes(path, CA_FILE_MAX, &text, err);
 
     CHECK(trial != NULL);
     if (rc == 0 && !trust_text(trial, &text)) {
@@ -162,7 +162,7 @@ static int trust_file(struct http_client *c, const char *ca_file,
         return 0;
     }
     c->untrusted = mem_strdup(NOT_ISSUED);
-    rc = text_file_read(ca_file, CA_FILE_MAX, TEXT_FILE_ANY_BYTES, &text, err);
+    rc = text_file_read_bytes(ca_file, CA_FILE_MAX, &text, err);
     if (rc == 0 && !trust_text(c->trust, &text)) {
         rc = err_set(err, ERR_BAD_INPUT, "%s: %s", ca_file, tls_reason());
     }

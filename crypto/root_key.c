@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/files/fs.h"
+#include "base/files/stored_text.h"
 #include "base/files/text_file.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -140,9 +141,13 @@ int root_keys_load(const char *path, const uint8_t *salt, struct root_keys *out,
     struct buf text = {0}, bytes = {0};
     int rc = fs_read(path, TEXT_MAX, &bytes, err);
 
+    if (rc == 0 && salt == nullptr &&
+        text_file_is_utf16(bytes.data, bytes.len)) {
+        rc = err_set(err, ERR_CORRUPT, "%s: " TEXT_FILE_NOT_UTF8, path);
+    }
     if (rc == 0) {
         buf_append(&text, bytes.data, bytes.len);
-        text_file_decode(&text, TEXT_FILE_ANY_BYTES, NULL);
+        stored_text_decode(&text);
         rc = root_keys_parse(path, text.data, text.len, salt, out, err);
     }
     if (rc == 0 && salt != NULL && text.len != bytes.len) {

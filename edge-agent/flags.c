@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/files/stored_text.h"
 #include "base/files/text_file.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -15,6 +16,18 @@
 
 #define TOKEN_MAX 256
 #define TOKEN_MIN 16
+
+static int read_settings(struct agent_config *c, const char *path,
+                         struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
+    int code = stored_text_read(path, CONFIG_FILE_MAX, &text, err);
+
+    if (code != 0) {
+        return code;
+    }
+    return config_text(agent_table, c, path, (char *)text.data, err);
+}
 
 /* Flags win over the file that one of them names, so they are read twice. */
 int flags_read(struct agent_config *c, int argc, char **argv, int *rest,
@@ -30,7 +43,7 @@ int flags_read(struct agent_config *c, int argc, char **argv, int *rest,
     code = config_args(agent_table, &first, argc, copy, rest, err);
     free(copy);
     if (code == 0 && first.config != NULL && *first.config != '\0') {
-        code = config_file(agent_table, c, first.config, err);
+        code = read_settings(c, first.config, err);
     }
     for (size_t i = 0; i < c->recipient.count; i++) {
         c->recipients_differ |=
@@ -146,23 +159,25 @@ int flags_intake(const struct agent_config *c, bool names,
 
 int flags_token(const char *path, char **out, struct err *err)
 {
-    struct buf b = {0};
+    [[gnu::cleanup(buf_wipe)]] struct buf text = {};
+    const char *token;
     int code;
 
     if (path == NULL) {
         return 0;
     }
-    code = text_file_value(path, TOKEN_MAX, &b, err);
-    if (code == 0 && b.len < TOKEN_MIN) {
-        code = err_set(err, ERR_BAD_INPUT,
+    code = stored_text_read(path, TOKEN_MAX, &text, err);
+    if (code != 0) {
+        return code;
+    }
+    token = text_file_trim_line((char *)text.data);
+    if (strlen(token) < TOKEN_MIN) {
+        return err_set(err, ERR_BAD_INPUT,
                        "%s: the token must have at least %d bytes", path,
                        TOKEN_MIN);
     }
-    if (code == 0) {
-        *out = mem_strndup((char *)b.data, b.len);
-    }
-    buf_wipe(&b);
-    return code;
+    *out = mem_strdup(token);
+    return 0;
 }
 
 /* An invalid address counts as not local. It is reported when it is used. */

@@ -43,7 +43,7 @@ struct tls_files {
 static int read_file(const char *field, const char *path, struct buf *out,
                      struct digest *d, struct err *err)
 {
-    int rc = text_file_read(path, PEM_MAX, TEXT_FILE_ANY_BYTES, out, err);
+    int rc = text_file_read_bytes(path, PEM_MAX, out, err);
 
     digest_update(d, out->data, out->len);
     return rc != 0 ? err_wrap(err, rc, "%s", field) : 0;

@@ -1,11 +1,10 @@
-/* text_file.h: reads hand-written text files, whichever editor saved them.
+/* text_file.h: reads the text files that people write for Godwit.
  *
- * Windows editors and shells add a byte-order mark or write UTF-16, and text
- * copied from a web page may end in a no-break space. Every file that a person
- * writes for Godwit is read here and converted to UTF-8 without a byte-order
- * mark. Valid UTF-8, including its line ends, is not changed.
+ * They are UTF-8, with or without a byte-order mark, and their lines end in LF
+ * or CR LF. The mark is removed, and nothing else is changed. For files that
+ * nobody can convert, see stored_text.h.
  *
- * Source: RFC 3629 (UTF-8), RFC 2781 (UTF-16).
+ * Source: RFC 3629.
  * Threads: any.
  */
 #ifndef GODWIT_BASE_FILES_TEXT_FILE_H
@@ -16,31 +15,25 @@
 struct buf;
 struct err;
 
-/* Pass this as the @comments argument of the functions below if the file format
- * has no comments. Otherwise, pass the characters that start a comment, such as
- * "#". The functions need these characters because they tolerate invalid UTF-8
- * inside comments. A comment can start at the beginning of a line or after a
- * space. */
-#define TEXT_FILE_NO_COMMENTS ""
-/* Pass this as the @comments argument of the functions below to allow invalid
- * UTF-8 anywhere in the file. It is meant for certificate files and lists of
- * file names. Byte-order marks and UTF-16 are still converted. */
-#define TEXT_FILE_ANY_BYTES NULL
+/* The one message for every other encoding. */
+#define TEXT_FILE_NOT_UTF8                                                 \
+    "the text is not UTF-8; convert it with iconv -f ENCODING -t UTF-8, " \
+    "where ENCODING is usually UTF-16 or CP1252"
 
-/* Converts @text, the contents of a whole file, to UTF-8 without a byte-order
- * mark, and wipes the old bytes. If the text contains a NUL or is neither UTF-8
- * nor UTF-16, it is left unchanged, and the function returns ERR_BAD_INPUT with
- * a message that names the line. */
-int text_file_decode(struct buf *text, const char *comments, struct err *err);
-
+/* Returns true if @text begins with a mark of UTF-16, or with an ASCII
+ * character in it. */
+bool text_file_is_utf16(const void *text, size_t len);
 /* Removes a UTF-8 byte-order mark, if there is one. */
 void text_file_unmark(struct buf *text);
 
-/* Reads a file into the empty buffer @out, and converts the text to UTF-8.
- * Returns an error of fs_read or text_file_decode, or ERR_LIMIT if the
- * converted text is longer than @size_max bytes. */
-int text_file_read(const char *path, size_t size_max, const char *comments,
-                   struct buf *out, struct err *err);
+/* Reads a file into the empty buffer @out. Returns an error of fs_read, or
+ * ERR_BAD_INPUT for another encoding or line end. */
+[[nodiscard]] int text_file_read(const char *path, size_t size_max,
+                                 struct buf *out, struct err *err);
+/* The same for certificates and lists of file names, in which programs leave
+ * bytes of any encoding. It refuses only UTF-16. */
+[[nodiscard]] int text_file_read_bytes(const char *path, size_t size_max,
+                                       struct buf *out, struct err *err);
 
 /* Reads a file that holds one value, such as a token, and trims the whitespace
  * around the value. Returns ERR_BAD_INPUT if the value is empty. The caller
@@ -50,7 +43,7 @@ int text_file_value(const char *path, size_t size_max, struct buf *out,
 
 /* Trims whitespace and invisible characters, such as a no-break space, from
  * both ends of the *@len bytes at @s. Returns the new start, and updates
- * *@len. */
+ * *@len. A pasted secret would silently be another one if they counted. */
 const char *text_file_trim(const char *s, size_t *len);
 /* Like text_file_trim, but modifies a NUL-terminated string in place. */
 char *text_file_trim_line(char *s);

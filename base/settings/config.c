@@ -440,7 +440,7 @@ int config_file(const struct config_row *table, void *config, const char *path,
                 struct err *err)
 {
     [[gnu::cleanup(buf_free)]] struct buf text = {};
-    int rc = text_file_read(path, CONFIG_FILE_MAX, "#", &text, err);
+    int rc = text_file_read(path, CONFIG_FILE_MAX, &text, err);
 
     if (rc != 0) {
         return rc;

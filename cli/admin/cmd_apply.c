@@ -691,8 +691,7 @@ static int parse_file(struct declaration *d, struct err *err)
 static int read_file(struct declaration *d, struct err *err)
 {
     struct answer *f = &d->file;
-    int rc = text_file_read(d->path, JSON_TREE_BYTES_MAX, TEXT_FILE_NO_COMMENTS,
-                            &f->text, err);
+    int rc = text_file_read(d->path, JSON_TREE_BYTES_MAX, &f->text, err);
 
     if (rc == 0) {
         rc = parse_file(d, err);

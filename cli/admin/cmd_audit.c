@@ -427,9 +427,8 @@ static int check_file(struct audit_check *c, const char *path, struct err *err)
     while (rc == 0 && (n = getline(&line, &room, f)) > 0) {
         size_t len = (size_t)n;
         const char *plain = text_file_trim(line, &len);
-        rc = memcmp(line, "\xff\xfe", 2) == 0 /* PowerShell's '>' */
-                 ? err_set(err, ERR_BAD_INPUT,
-                           "the file is UTF-16; save it as UTF-8")
+        rc = text_file_is_utf16(line, (size_t)n) /* PowerShell's '>' */
+                 ? err_set(err, ERR_BAD_INPUT, TEXT_FILE_NOT_UTF8)
                  : audit_check_line(c, plain, len, err);
     }
     if (rc == 0 && ferror(f)) {

@@ -37,7 +37,7 @@ static int read_file(const char *folder, enum minio_file file,
     char *path = mem_printf("%s/%s.json", folder, names[file]);
     struct json_tree **out = &e->trees[file];
     struct buf text = {0};
-    int rc = text_file_read(path, BYTES_MAX, NULL, &text, err);
+    int rc = text_file_read_bytes(path, BYTES_MAX, &text, err);
 
     if (rc == 0 &&
         json_tree_read_large(text.data, text.len, VALUES_MAX, out, err) != 0) {

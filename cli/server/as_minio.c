@@ -176,7 +176,7 @@ static int take_env_file(struct err *err)
             ENV_FILE
             " cannot be honoured, because its file does not exist" MORE);
     }
-    rc = text_file_read(path, ENV_FILE_MAX, "#", &text, err);
+    rc = text_file_read(path, ENV_FILE_MAX, &text, err);
     rest = (char *)text.data;
     for (unsigned number = 1; rc == 0 && rest != NULL; number++) {
         char *line = text_file_trim_line(strsep(&rest, "\n"));

@@ -76,7 +76,7 @@ int unseal_read_identities(const char *path, struct unseal_identities *out,
                        "identity file: give the name of the file, not the "
                        "private key itself");
     }
-    if ((rc = text_file_read(path, FILE_MAX, "#", &text, err)) != 0) {
+    if ((rc = text_file_read(path, FILE_MAX, &text, err)) != 0) {
         return err_wrap(err, rc, "identity file");
     }
     buf_char(&text, '\n');

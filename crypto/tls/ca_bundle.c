@@ -141,11 +141,11 @@ int ca_bundle_of_file(const char *path, struct buf *out, struct err *err)
         buf_wipe(&file);
         return rc;
     }
-    if (!add_der(file.data, file.len, &bundle)) {
-        bool is_text = file.len > 0 &&
-                       text_file_decode(&file, TEXT_FILE_ANY_BYTES, NULL) == 0;
-        buf_char(&file, '\0');
-        rc = add_blocks(is_text ? (const char *)file.data : "", &bundle, err);
+    if (text_file_is_utf16(file.data, file.len)) {
+        rc = err_set(err, ERR_BAD_INPUT, TEXT_FILE_NOT_UTF8);
+    } else if (!add_der(file.data, file.len, &bundle)) {
+        text_file_unmark(&file);
+        rc = add_blocks((const char *)file.data, &bundle, err);
     }
     buf_wipe(&file);
     rc = finish(rc, &bundle, out, err);

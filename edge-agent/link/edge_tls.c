@@ -9,7 +9,8 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "base/files/text_file.h"
+#include "base/files/fs.h"
+#include "base/files/stored_text.h"
 #include "base/mem.h"
 #include "crypto/mbed/mbed.h"
 #include "crypto/prim.h"
@@ -164,9 +165,10 @@ int edge_tls_trust_new(const struct buf *ca, const struct buf *cert,
 static int read_file(const char *path, struct buf *out, size_t *len,
                      struct err *err)
 {
-    int code = text_file_read(path, FILE_MAX, TEXT_FILE_ANY_BYTES, out, err);
+    int code = fs_read(path, 2 * FILE_MAX + 2, out, err); /* even in UTF-16 */
 
     if (code == 0) {
+        stored_text_decode(out);
         *len = out->len + (strstr((char *)out->data, "-----BEGIN ") != NULL);
     }
     return code == 0 ? 0 : ERR_BAD_INPUT;

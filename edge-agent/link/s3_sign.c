@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/files/stored_text.h"
 #include "base/files/text_file.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -35,7 +36,7 @@ int s3_keys_read(const char *path, const char *region, struct s3_keys *out,
     struct s3_keys k = {0};
     struct buf text = {0};
     int code =
-        text_file_read(path, KEY_FILE_MAX, TEXT_FILE_NO_COMMENTS, &text, err);
+        stored_text_read(path, KEY_FILE_MAX, &text, err);
 
     if (code != 0) {
         return code;

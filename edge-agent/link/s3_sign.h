@@ -19,7 +19,7 @@ struct s3_keys {
 };
 
 /* Two lines of a file: the access key, the secret key. ERR_BAD_INPUT, and what
- * text_file_read gives. */
+ * stored_text_read gives. */
 int s3_keys_read(const char *path, const char *region, struct s3_keys *out,
                  struct err *err);
 void s3_keys_free(struct s3_keys *k); /* wipes */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/files/stored_text.h"
 #include "base/files/text_file.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/link/edge_tls.h"
@@ -15,8 +16,7 @@ static int read_login(struct mqtt_credentials *m, const char *path,
                       struct err *err)
 {
     char *text, *end;
-    int code = text_file_read(path, LOGIN_MAX, TEXT_FILE_NO_COMMENTS,
-                              &m->login_text, err);
+    int code = stored_text_read(path, LOGIN_MAX, &m->login_text, err);
 
     if (code != 0) {
         return err_wrap(err, code, "--mqtt-login-file");

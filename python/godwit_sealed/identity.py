@@ -1,7 +1,6 @@
 """Identities, which are private keys, and the files that hold them."""
 from __future__ import annotations
 
-import codecs
 import os
 import re
 from collections.abc import Iterable
@@ -12,7 +11,7 @@ from .encoding import from_bech32
 from .errors import IdentityError, about
 
 _PREFIX = "age-secret-key-"
-_FILE_BYTES_MAX = 256 << 10  # more than `godwit` reads, even in UTF-16
+_FILE_BYTES_MAX = 256 << 10  # more than `godwit` reads
 # White space, and the invisible characters that come with text from a web page.
 _BLANKS = re.compile("[\\s\u00ad\u200b-\u200f\u202a-\u202e\u2060\ufeff]")
 
@@ -41,12 +40,13 @@ Identities = FilePath | Identity | Iterable[FilePath | Identity]
 
 
 def _decode(data: bytes) -> str:
-    """Windows' editors and shells may write UTF-16, or comments in a legacy code page."""
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return data.decode("utf-16", "replace")
-    if 0 in data[:2]:
-        return data.decode("utf-16-be" if data[0] == 0 else "utf-16-le", "replace")
-    return data.decode("utf-8", "replace")
+    try:
+        if 0 not in data:
+            return data.decode("utf-8-sig")
+    except UnicodeDecodeError:
+        pass  # Its arguments hold the private keys, so it must not become a cause.
+    raise IdentityError("the text is not UTF-8; convert it with iconv -f ENCODING -t UTF-8, "
+                        "where ENCODING is usually UTF-16 or CP1252")
 
 
 def parse_identities(data: bytes) -> list[Identity]:

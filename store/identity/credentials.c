@@ -147,7 +147,7 @@ static int from_file(const char *data, struct root_credentials *out,
 {
     char *path = mem_printf("%s/credentials", data);
     struct buf text = {0};
-    int rc = text_file_read(path, CREDENTIALS_FILE_MAX, "#;", &text, err);
+    int rc = text_file_read(path, CREDENTIALS_FILE_MAX, &text, err);
 
     if (rc == 0) {
         rc = from_section(&text, "default", out, err);

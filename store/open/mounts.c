@@ -23,7 +23,7 @@ static char *file_of(const char *data)
 static int load(const char *data, struct buf *text, struct err *err)
 {
     char *path = file_of(data);
-    int rc = text_file_read(path, FILE_MAX, TEXT_FILE_ANY_BYTES, text, err);
+    int rc = text_file_read_bytes(path, FILE_MAX, text, err);
 
     free(path);
     buf_char(text, '\0');

@@ -1,6 +1,5 @@
 """Goal: without a store, the package opens what `godwit` opens, and refuses the rest.
 Method: the golden files, changed copies of real envelopes, and the command."""
-import codecs
 import hashlib
 import io
 import pathlib
@@ -154,12 +153,17 @@ def test_unsealed_data_needs_the_option():
         assert opened(text, kind=Pipe, allow_unsealed=True) == text
 
 
-@pytest.mark.parametrize("mark, encoding", [
-    (b"", "utf-8"), (codecs.BOM_UTF8, "utf-8"), (codecs.BOM_UTF16_LE, "utf-16-le"), (b"", "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"), (b"", "utf-16-be"), (b"", "cp1252")])
-def test_identity_files_work_after_windows_has_saved_them(owner, stranger, tmp_path, mark, encoding):
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "cp1252"])
+def test_an_identity_file_in_another_encoding_is_refused(owner, tmp_path, encoding):
+    (key := tmp_path / "key").write_bytes(("# Jürgen's\n" + pathlib.Path(owner.key).read_text()).encode(encoding))
+    with pytest.raises(IdentityError, match="not UTF-8; convert it with iconv"):
+        opened(b"", key)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+def test_identity_files_work_after_windows_has_saved_them(owner, stranger, tmp_path, encoding):
     text = "# Jürgen's\n" + pathlib.Path(stranger.key).read_text() + pathlib.Path(owner.key).read_text()
-    (key := tmp_path / "key").write_bytes(mark + text.replace("\n", " \r\n").encode(encoding))
+    (key := tmp_path / "key").write_bytes(text.replace("\n", " \r\n").encode(encoding))
     assert opened(owner.seal(b"a"), key) == opened(stranger.seal(b"a", "--age"), key) == b"a"
     assert Names(key).seal("a") == Names(stranger.key).seal("a")
 

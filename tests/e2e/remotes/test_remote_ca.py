@@ -99,7 +99,6 @@ def test_a_ca_stays_until_it_is_dropped(pair, make_server):
 
 TAKEN = {
     "CRLF and BOM": lambda pem: b"\xef\xbb\xbf" + pem.replace(b"\n", b"\r\n"),
-    "UTF-16": lambda pem: pem.decode().encode("utf-16"),
     "DER": lambda pem: ssl.PEM_cert_to_DER_cert(pem.decode()),
     "no last newline": lambda pem: pem.rstrip(),
     "several, with comments": lambda pem: b"# caf\xe9\n" + OTHER.pem + b"subject=x\n" + pem,
@@ -107,6 +106,7 @@ TAKEN = {
 REFUSED = {
     "empty": (lambda pem: b"", "no certificate in PEM form"),
     "text": (lambda pem: b"hello\n", "no certificate in PEM form"),
+    "UTF-16": (lambda pem: pem.decode().encode("utf-16"), "convert it with iconv"),
     "a key in DER": (lambda pem: ROOT.key_bytes(Encoding.DER), "no certificate in PEM form"),
     "a key too": (lambda pem: pem + ROOT.key_bytes(), "contains a private key"),
     "a revocation list": (lambda pem: pem + ROOT.revokes(), "block 2 is a revocation list"),

@@ -1,9 +1,9 @@
-"""Goal: a text file does the same however its editor saved it, whichever of the
-files that Godwit reads it is; what is no text is refused with its line.
+"""Goal: a UTF-8 file does the same however its editor saved it, whichever of the
+files that Godwit reads it is. Any other encoding gets one message, except in a
+device's files and in a passphrase, which count as stored data.
 
-Method: each kind of file is written as Notepad and PowerShell do, with a
-byte-order mark, in UTF-16 and with the line ends of Windows, and used by the
-programs themselves; documents are sent over HTTP as such files, too.
+Method: each kind of file is written as Notepad and PowerShell do, and used by
+the programs themselves; documents are sent over HTTP as such files, too.
 """
 import json
 import os
@@ -24,13 +24,15 @@ SAVED = {
     "big": lambda s: b"\xfe\xff" + s.encode("utf-16-be"),
     "bare": lambda s: s.encode("utf-16-le"),
     "blanks": lambda s: s.rstrip("\n").encode() + b" \xc2\xa0\r\n",
+    "latin": lambda s: s.encode("latin-1"),
+    "mac": lambda s: s.replace("\n", "\r").encode(),
 }
 POLICY = json.dumps({"Version": "2012-10-17", "Statement": [
     {"Effect": "Allow", "Action": "s3:ListAllMyBuckets", "Resource": "*"}]},
     indent=1) + "\n"
 
 
-@pytest.fixture(params=SAVED)
+@pytest.fixture(params=["mark", "blanks"])
 def save(request, tmp):
     """Writes a text as an editor does; gives its path."""
     def write(name, text):
@@ -129,24 +131,25 @@ def test_certificates_and_keys(make_server, certificates, save):
         GODWIT_ENDPOINT=s.endpoint))
 
 
-def test_root_keys(make_server, bucket_of, save, tmp):
-    """Saved again without the mark, it is the same key."""
+@pytest.mark.parametrize("save, flag, text", [
+    ("mark", "--master-key", "5a" * 32), ("blanks", "--master-key", "5a" * 32),
+    *((how, "--master-key-passphrase", "grüne Wiese im Mai") for how in ("mark", "little", "big", "bare"))],
+    indirect=["save"])
+def test_root_keys(make_server, bucket_of, save, tmp, flag, text):
+    """Converted to plain UTF-8, it is the same key."""
     encrypted = [("x-amz-server-side-encryption", "AES256")]
-    for flag, text in (("--master-key", "5a" * 32 + "\n"),
-                       ("--master-key-passphrase", "grüne Wiese im Mai\n")):
-        if save.how == "blanks" and flag != "--master-key":
-            continue  # a passphrase may end in a no-break space
-        s = make_server(flag, save("root", text))
-        bucket = bucket_of(s)
-        assert s.raw().put(bucket, "k", b"body", encrypted).status == 200
-        s.stop()
-        with open(os.path.join(tmp, "plain"), "w", encoding="utf-8") as file:
-            file.write(text)
-        s.flags = [flag, file.name]
-        s.start()
-        assert s.raw().get(bucket, "k").body == b"body"
+    s = make_server(flag, save("root", text + "\n"))
+    bucket = bucket_of(s)
+    assert s.raw().put(bucket, "k", b"body", encrypted).status == 200
+    s.stop()
+    with open(os.path.join(tmp, "plain"), "w", encoding="utf-8") as file:
+        file.write(text + "\n")
+    s.flags = [flag, file.name]
+    s.start()
+    assert s.raw().get(bucket, "k").body == b"body"
 
 
+@pytest.mark.parametrize("save", ["mark", "little", "big", "bare"], indirect=True)
 def test_documents_over_http(server, raw, s3, save):
     """JSON with a mark; XML in whatever its parser reads."""
     bucket = f"sent-{save.how}"
@@ -168,10 +171,11 @@ def test_documents_over_http(server, raw, s3, save):
     if save.how == "mark":
         assert reply.status == 204, reply.body
         assert s3.get_bucket_policy(Bucket=bucket)["Policy"] == policy
-    elif save.how != "blanks":
+    else:
         assert reply.status == 400 and b"JSON: " in reply.body
 
 
+@pytest.mark.parametrize("save", SAVED, indirect=True)
 def test_what_a_device_reads(server, s3, save, tmp_path):
     bucket = f"device-{save.how}"
     s3.create_bucket(Bucket=bucket)
@@ -179,7 +183,7 @@ def test_what_a_device_reads(server, s3, save, tmp_path):
     keys = save("keys", f"{access}\n{secret}\n")
     token = save("token", "0123456789abcdef\n")
     agent = edge_agent.Agent(tmp_path, "--config", save(
-        "edge.conf", f"s3-endpoint = {server.endpoint}\nbucket = {bucket}\n"
+        "edge.conf", f"# Büro\ns3-endpoint = {server.endpoint}\nbucket = {bucket}\n"
         f"access-key-file = {keys}\ntoken-file = {token}\n"))
     try:
         agent.put(f"{bucket}/k", b"body")
@@ -189,16 +193,13 @@ def test_what_a_device_reads(server, s3, save, tmp_path):
         agent.stop()
 
 
-@pytest.mark.parametrize("kind, text, line", [
-    ("--config", b"region = eu\nzone = B\xfcro\n", "line 2"),
-    ("--master-key", b"\n\xff\xfe\x00\n", "line 2"),
-])
-def test_what_is_no_text_is_told(tmp, kind, text, line):
-    path = os.path.join(tmp, "file")
-    with open(path, "wb") as file:
-        file.write(text)
+@pytest.mark.parametrize("save, kind, cause", [
+    ("little", "--config", "iconv"), ("bare", "--config", "iconv"), ("latin", "--config", "iconv"),
+    ("mac", "--config", "CR alone"), ("little", "--master-key", "iconv")], indirect=["save"])
+def test_another_encoding_is_refused_by_its_cause(tmp, save, kind, cause):
+    path = save("file", "# Büro\nregion = eu\n")
     done = subprocess.run(
-        [GODWIT, "server", "--data", os.path.join(tmp, "data"), kind, path],
+        [GODWIT, "server", "--data", os.path.join(tmp, "data"), "--listen", f"127.0.0.1:{free_port()}", kind, path],
         capture_output=True, text=True, env=environment(), timeout=60)
     assert done.returncode in (1, 2)
-    assert path in done.stderr and line in done.stderr
+    assert path in done.stderr and cause in done.stderr

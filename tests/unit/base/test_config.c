@@ -18,6 +18,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/files/fs.h"
+#include "base/files/text_file.h"
 #include "base/log.h"
 #include "base/settings/config.h"
 
@@ -362,14 +363,14 @@ static void file_errors_name_file_and_line(void **state)
         assert_string_equal(f->err.text, cases[i][1]);
     }
     assert_int_equal(give_file(f, "drives = 1\0", 11), ERR_BAD_INPUT);
-    assert_string_equal(f->err.text, ": line 1 has a NUL byte");
+    assert_string_equal(f->err.text, ": " TEXT_FILE_NOT_UTF8);
 }
 
 static void files_are_read_as_their_editors_save_them(void **state)
 {
     static const char marked[] =
         "\xef\xbb\xbf"
-        "drives = 7\xc2\xa0\r\n# \xfc";
+        "drives = 7\xc2\xa0\r\n# \xc3\xbc";
     static const char wide[] =
         "\xff\xfe"
         "d\0a\0t\0a\0=\0\xe9\0\r\0\n\0";
@@ -377,12 +378,8 @@ static void files_are_read_as_their_editors_save_them(void **state)
 
     assert_int_equal(give_file(f, marked, sizeof marked - 1), 0);
     assert_int_equal(f->o.drives, 7);
-    assert_int_equal(give_file(f, wide, sizeof wide - 1), 0);
-    assert_string_equal(f->o.data, "\xc3\xa9");
-    assert_int_equal(give_file(f, "\ndata = \xe9", 9), ERR_BAD_INPUT);
-    assert_string_equal(f->err.text,
-                        ": line 2 is neither UTF-8 nor UTF-16: "
-                        "save the file as UTF-8");
+    assert_int_equal(give_file(f, wide, sizeof wide - 1), ERR_BAD_INPUT);
+    assert_string_equal(f->err.text, ": " TEXT_FILE_NOT_UTF8);
 }
 
 static void missing_and_huge_files_are_refused(void **state)

@@ -1,8 +1,8 @@
 /* test_text_file.c: text files as people save them.
  *
- * Goal: whatever an editor wrote reads as the text that the person saw; what is
- * no text is refused with its line; a value that was good is never changed.
- * Method: one text in every coding; files in a folder of the test's own.
+ * Goal: UTF-8 reads as the text that the person saw, and anything else is
+ * refused by its cause, unless it counts as stored data.
+ * Method: one text in every encoding; files in a folder of the test's own.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,6 +18,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/files/fs.h"
+#include "base/files/stored_text.h"
 #include "base/files/text_file.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
@@ -31,23 +32,61 @@ struct sample {
     const char *text; /* or the end of the error */
 };
 
-static struct buf buf_of(const char *bytes, size_t len)
+static int read_as(typeof(text_file_read) *reader, const struct sample *s,
+                   struct buf *out, struct err *err)
 {
-    struct buf b = {0};
+    char path[] = "/tmp/godwit-test.XXXXXX";
+    int fd = mkstemp(path), rc;
 
-    buf_append(&b, bytes, len);
-    return b;
+    assert_int_equal(write(fd, s->bytes, s->len), s->len);
+    close(fd);
+    rc = reader(path, 100, out, err);
+    unlink(path);
+    return rc;
 }
 
-static void every_coding_reads_as_the_text_that_was_seen(void **state)
+static void expect_text(typeof(text_file_read) *reader, const struct sample *s)
 {
-    /* "é€𝄞" take 2, 3 and 4 bytes of UTF-8. */
+    struct buf b = {};
+
+    assert_int_equal(read_as(reader, s, &b, nullptr), 0);
+    assert_string_equal((char *)b.data, s->text);
+    assert_int_equal(b.len, strlen(s->text));
+    buf_free(&b);
+}
+
+static void expect_refusal(typeof(text_file_read) *reader,
+                           const struct sample *s, const char *cause)
+{
+    struct buf b = {};
+    struct err err;
+
+    assert_int_equal(read_as(reader, s, &b, &err), ERR_BAD_INPUT);
+    assert_non_null(strstr(err.text, cause));
+    assert_int_equal(b.len, 0);
+}
+
+static void utf8_reads_as_the_text_that_was_seen(void **state)
+{
     static const struct sample samples[] = {
         {BYTES(""), ""},
         {BYTES("{}\r\n"), "{}\r\n"},
-        {BYTES("\xef\xbb\xbf{}"), "{}"},
+        {BYTES("\xef\xbb\xbf{\xc3\xa9}"), "{\xc3\xa9}"},
         {BYTES("\xef\xbb\xbf"), ""},
-        {BYTES("a\rb\r"), "a\nb\n"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(samples); i++) {
+        expect_text(text_file_read, &samples[i]);
+        expect_text(text_file_read_bytes, &samples[i]);
+        expect_text(stored_text_read, &samples[i]);
+    }
+}
+
+static void other_encodings_are_read_only_as_stored_data(void **state)
+{
+    /* "é€𝄞" take 2, 3 and 4 bytes of UTF-8. */
+    static const struct sample wide[] = {
         {BYTES("\xff\xfe{\0}\0\r\0\n\0"), "{}\r\n"},
         {BYTES("\xfe\xff\0{\0}\0\n"), "{}\n"},
         {BYTES("{\0}\0"), "{}"},
@@ -56,56 +95,38 @@ static void every_coding_reads_as_the_text_that_was_seen(void **state)
          "\xc3\xa9\xe2\x82\xac\xf0\x9d\x84\x9e"},
         {BYTES("\xfe\xff\x00\xe9\x20\xac\xd8\x34\xdd\x1e"),
          "\xc3\xa9\xe2\x82\xac\xf0\x9d\x84\x9e"},
-        {BYTES("# M\xfcller\na = 1 # \xfc\n"), "# M\xfcller\na = 1 # \xfc\n"},
     };
+    static const struct sample latin = {BYTES("# M\xfcller"), "# M\xfcller"};
+    static const struct sample mac = {BYTES("# a\rb\r"), "# a\nb\n"};
 
     (void)state;
-    for (size_t i = 0; i < COUNT(samples); i++) {
-        struct buf b = buf_of(samples[i].bytes, samples[i].len);
-        struct err err = {{0}};
-        if (text_file_decode(&b, "#", &err) != 0) {
-            fail_msg("sample %zu: %s", i, err.text);
-        }
-        assert_string_equal((char *)b.data, samples[i].text);
-        assert_int_equal(b.len, strlen(samples[i].text));
-        buf_free(&b);
+    for (size_t i = 0; i < COUNT(wide); i++) {
+        expect_refusal(text_file_read, &wide[i], TEXT_FILE_NOT_UTF8);
+        expect_refusal(text_file_read_bytes, &wide[i], TEXT_FILE_NOT_UTF8);
+        expect_text(stored_text_read, &wide[i]);
     }
+    expect_refusal(text_file_read, &latin, TEXT_FILE_NOT_UTF8);
+    expect_text(text_file_read_bytes, &latin);
+    expect_text(stored_text_read, &latin);
+    expect_refusal(text_file_read, &mac, "CR alone");
+    expect_text(stored_text_read, &mac);
 }
 
-static void what_is_no_text_is_refused_with_its_line(void **state)
+static void what_is_no_text_is_refused(void **state)
 {
     static const struct sample samples[] = {
-        {BYTES("a\nb\xfc\n"), "line 2 is neither UTF-8 nor UTF-16"},
-        {BYTES("a#\xfc"), "line 1 is neither UTF-8 nor UTF-16"},
-        {BYTES("a\nb\nc\0d"), "line 3 has a NUL byte"},
-        {BYTES("\xff\xfe{\0\n\0}"), "line 2 has an unpaired"},
-        {BYTES("\xff\xfe\x34\xd8x\0"), "line 1 has an unpaired"},
-        {BYTES("\xff\xfe\x1e\xdd"), "line 1 has an unpaired"},
+        {BYTES("a\nb\nc\0d"), nullptr},
+        {BYTES("\xff\xfe{\0\n\0}"), nullptr},
+        {BYTES("\xff\xfe\x34\xd8x\0"), nullptr},
+        {BYTES("\xff\xfex\0\x34\xd8"), nullptr},
+        {BYTES("\xff\xfex\0\x1e\xdd"), nullptr},
     };
 
     (void)state;
     for (size_t i = 0; i < COUNT(samples); i++) {
-        struct buf b = buf_of(samples[i].bytes, samples[i].len);
-        struct err err = {{0}};
-        assert_int_equal(text_file_decode(&b, "#", &err), ERR_BAD_INPUT);
-        if (strncmp(err.text, samples[i].text, strlen(samples[i].text)) != 0) {
-            fail_msg("sample %zu: %s", i, err.text);
-        }
-        assert_int_equal(b.len, samples[i].len);
-        assert_memory_equal(b.data, samples[i].bytes, b.len);
-        buf_free(&b);
+        expect_refusal(text_file_read, &samples[i], TEXT_FILE_NOT_UTF8);
+        expect_refusal(stored_text_read, &samples[i], TEXT_FILE_NOT_UTF8);
     }
-}
-
-static void bytes_that_nobody_judges_stay(void **state)
-{
-    struct buf b = buf_of(BYTES("\xef\xbb\xbf\xfc\0"));
-
-    (void)state;
-    assert_int_equal(text_file_decode(&b, TEXT_FILE_ANY_BYTES, NULL), 0);
-    assert_int_equal(b.len, 2);
-    assert_memory_equal(b.data, "\xfc\0", 2);
-    buf_free(&b);
 }
 
 static void a_value_stands_without_what_nobody_sees(void **state)
@@ -116,9 +137,6 @@ static void a_value_stands_without_what_nobody_sees(void **state)
                "b\t\xe2\x80\x8b\xc2\xa0\r\n\n"),
          "a\xc2\xa0"
          "b"},
-        {BYTES("\xff\xfe"
-               "a\0\r\0\n\0"),
-         "a"},
         {BYTES("!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~"),
          "!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~"},
     };
@@ -149,9 +167,9 @@ static void a_value_stands_without_what_nobody_sees(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_coding_reads_as_the_text_that_was_seen),
-        cmocka_unit_test(what_is_no_text_is_refused_with_its_line),
-        cmocka_unit_test(bytes_that_nobody_judges_stay),
+        cmocka_unit_test(utf8_reads_as_the_text_that_was_seen),
+        cmocka_unit_test(other_encodings_are_read_only_as_stored_data),
+        cmocka_unit_test(what_is_no_text_is_refused),
         cmocka_unit_test(a_value_stands_without_what_nobody_sees),
     };
 
