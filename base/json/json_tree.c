@@ -8,6 +8,7 @@
 #include "base/json/json_content.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/unicode.h"
 
 struct json_tree {
     struct json_node *nodes;
@@ -89,17 +90,6 @@ static bool hex4(struct reader *r, unsigned *out)
     return true;
 }
 
-static void put_utf8(struct json_tree *t, unsigned c)
-{
-    static const uint8_t first[] = {0, 0xc0, 0xe0, 0xf0};
-    unsigned more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
-
-    t->text[t->used++] = (char)(first[more] | c >> (6 * more));
-    while (more-- > 0) {
-        t->text[t->used++] = (char)(0x80 | (c >> (6 * more) & 63));
-    }
-}
-
 static bool read_u(struct reader *r)
 {
     unsigned c, low;
@@ -132,7 +122,7 @@ static bool read_u(struct reader *r)
     if (c == 0 && !r->lax) {
         return fail(r, "NUL in a string");
     }
-    put_utf8(r->tree, c);
+    r->tree->used += unicode_put(c, r->tree->text + r->tree->used);
     return true;
 }
 
