@@ -10,7 +10,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
-#include "base/settings/config_slips.h"
 #include "base/settings/spelling.h"
 #include "base/settings/typed.h"
 #include "base/text.h"
@@ -350,16 +349,6 @@ static void cut_comment(char *s)
     }
 }
 
-static void warn_of_slip(const struct config_row *row, const char *value)
-{
-    const char *slip = row != NULL ? config_slips_in_value(row, value) : NULL;
-
-    if (slip != NULL) {
-        log_line(LOG_WARN, "a setting is probably mistyped", "setting",
-                 row->key, "why", slip, NULL);
-    }
-}
-
 /* Returns true for a line such as "token abc==", whose '=' is in the value. */
 static bool has_value_before(const char *line, const char *equals)
 {
@@ -404,7 +393,6 @@ static int set_line(const struct config_row *table, void *config, char *line,
     value = text_file_trim_line(equals + 1);
     line = text_file_trim_line(line);
     row = find_row(table, line);
-    warn_of_slip(row, value);
     len = strlen(value);
     if (len >= 2 && value[0] == '"' && value[len - 1] == '"') {
         value[len - 1] = 0;

@@ -6,64 +6,10 @@
 #include "base/settings/config.h"
 #include "base/text.h"
 
-static bool is_command(const struct config_row *row)
-{
-    return row->arg != NULL &&
-           (text_ends(row->arg, "CMD") || text_ends(row->arg, "COMMAND"));
-}
-
-static bool is_single_quoted(const char *s)
-{
-    const char *end = s[0] == '\'' ? strchr(s + 1, '\'') : NULL;
-
-    return end != NULL && end[1] == '\0';
-}
-
 /* These are U+2018 to U+201F, which word processors put in. */
 static bool has_curly_quote(const char *s)
 {
     return text_starts(s, "\xe2\x80") && ((unsigned char)s[2] & 0xf8) == 0x98;
-}
-
-static bool has_semicolon_comment(const char *s)
-{
-    bool quoted = false;
-
-    for (const char *p = s; *p != '\0'; p++) {
-        quoted = quoted != (*p == '"');
-        if (*p == ';' && !quoted &&
-            (p == s || p[1] == '\0' || strchr(" \t", p[-1]) != NULL ||
-             strchr(" \t", p[1]) != NULL)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-const char *config_slips_in_value(const struct config_row *row,
-                                  const char *value)
-{
-    if (is_single_quoted(value)) {
-        return "the single quotes are part of the value; use double quotes or "
-               "none";
-    }
-    if (has_curly_quote(value)) {
-        return "the curly quotes are part of the value; use straight double "
-               "quotes or none";
-    }
-    if (is_command(row)) { /* the rest is for the shell to judge */
-        return NULL;
-    }
-    if (has_semicolon_comment(value)) {
-        return "the semicolon and what follows are part of the value; a "
-               "comment begins with #";
-    }
-    if ((value[0] == '"' || value[0] == '\'') &&
-        strchr(value + 1, value[0]) == NULL) {
-        return "the opening quote is part of the value, because it is not "
-               "closed";
-    }
-    return NULL;
 }
 
 const char *config_slips_in_name(const char *name)

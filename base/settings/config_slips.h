@@ -10,11 +10,8 @@
 
 struct config_row;
 
-/* Returns what is odd about @value, as a file has it for @row, or NULL. */
-const char *config_slips_in_value(const struct config_row *row,
-                                  const char *value);
-
-/* Returns why @name probably matches nothing that it is meant to, or NULL. */
+/* Returns why @name, which is to be redacted or revealed, probably matches
+ * nothing that it is meant to, or NULL. */
 const char *config_slips_in_name(const char *name);
 
 /* Warns on stderr of each option in @argv whose value a later one replaces. */

@@ -20,19 +20,14 @@ def agent_says(tmp_path, line, *words):
 
 
 @pytest.mark.parametrize("line, cause", [
-    ("mqtt-client = 'secret'", "single quotes"), ("mqtt-client = \u201csecret\u201d", "curly quotes"),
-    ('mqtt-client = "secret', "not closed"), ("mqtt-client = secret ; the hall", "semicolon"),
-    ('mqtt-client = "secret"; the hall', "semicolon"), ("redact-metadata = serial,gps", "not as a list"),
-    ("redact-metadata = serial gps", "with its spaces")])
+    ("redact-metadata = serial,gps", "not as a list"), ("redact-metadata = serial gps", "with its spaces")])
 def test_a_slip_in_a_file_is_named(tmp_path, line, cause):
     said = agent_says(tmp_path, line)
-    assert cause in said and "setting=" + line.split()[0] in said and "secret" not in said
+    assert cause in said and "setting=" + line.split()[0] in said
 
 
-@pytest.mark.parametrize("line", ['mqtt-client = "a ; b"', "mqtt-client = \"'a'\"", "mqtt-client = ann's;x # a ; b",
-                                  "command = load=date ; uptime", "redact-metadata = serial"])
-def test_what_is_meant_gets_no_warning(tmp_path, line):
-    assert agent_says(tmp_path, line) == agent_says(tmp_path, "")
+def test_what_is_meant_gets_no_warning(tmp_path):
+    assert agent_says(tmp_path, "redact-metadata = serial") == agent_says(tmp_path, "")
 
 
 def test_a_list_in_one_name_of_a_bucket_s_policy_is_named(tmp_path):
