@@ -188,63 +188,11 @@ static void print_command_json(const struct cli_command *c)
     result_finish(&r, true);
 }
 
-/* What people type who know the task from other tools. */
-static const struct usual_word {
-    const char *words[3]; /* NULL ends them */
-    const char *command, *rest;
-    const char *note;
-} usual_words[] = {
-    {{"backup"},
-     "catalogue",
-     " backup",
-     "That saves the metadata. To copy the objects, use godwit link or godwit "
-     "sync.\n"},
-    {{"restore"},
-     "catalogue",
-     " restore",
-     "Run godwit diagnose first. It recommends the recovery that loses least "
-     "data.\n"},
-    {{"replicate", "replication"},
-     "link",
-     "",
-     "That replicates a bucket. For whole clusters, use godwit site.\n"},
-    {{"migrate", "migration"}, "move", "", ""},
-    {{"tier", "tiering"}, "class", "", ""},
-    {{"heal", "repair"},
-     "explain",
-     " --lost --heal",
-     "That fetches lost objects from their replicas. A running store "
-     "rebuilds\ndamaged shards by itself; for a stopped one, use godwit verify "
-     "--repair.\n"},
-    {{"mirror"}, "sync", "", ""},
-    {{"quota", "quotas"}, "limit", "", ""},
-    {{"health"}, "status", "", ""},
-    {{"disk", "disks"}, "drive", "", ""},
-    {{"encrypt", "encryption"},
-     "kms",
-     "",
-     "That manages the keys. To encrypt a bucket, use godwit bucket set "
-     "--kms-key.\n"},
-    {{"scrub"},
-     "verify",
-     "",
-     "That checks a stopped store. A running store scrubs its drives by "
-     "itself.\n"},
-};
-
 static int unknown_command(const char *name)
 {
     struct spelling near = {.typed = name};
 
     fprintf(stderr, "godwit: unknown command \"%s\"", name);
-    for (size_t i = 0; i < sizeof usual_words / sizeof *usual_words; i++) {
-        const struct usual_word *u = &usual_words[i];
-        if (names_have(u->words, name)) {
-            fprintf(stderr, ": did you mean %s%s?\n%sTry: godwit help %s\n",
-                    u->command, u->rest, u->note, u->command);
-            return CLI_USAGE;
-        }
-    }
     for (size_t i = 0; cli_commands[i] != NULL; i++) {
         spelling_offer(&near, cli_commands[i]->name);
     }

@@ -76,10 +76,7 @@ def test_no_other_verb_stands_in(server, line):
     ("user lsit", "ls"), ("user remvoe ann", "rm"), ("user delete ann", "rm"), ("kms craete k", "add"),
     ("kms root rotat", "rotate"), ("event targte add x", "target"), ("event target ad x", "add"),
     ("erase shwo 1", "show"), ("policy aply", "apply"), ("list", "ls"), ("user ls --jsno", "--json"),
-    ("user ls -json", "--json"), ("sync -n a b", "--dry-run"), ("mirror a b", "sync"),
-    ("backup", "catalogue backup"), ("help restore", "catalogue restore"), ("replicate", "link"),
-    ("migrate", "move"), ("tier", "class"), ("heal", "explain --lost --heal"),
-    ("quota", "limit"), ("health", "status"), ("disk", "drive"), ("encrypt", "kms"), ("scrub", "verify"),
+    ("user ls -json", "--json"), ("sync -n a b", "--dry-run"),
     ("remote add x --secret-keyfile f", "--secret-key-file")])
 def test_did_you_mean(server, line, meant):
     done = server.cli(*line.split(), check=False)
