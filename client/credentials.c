@@ -1,15 +1,20 @@
 #include "client/credentials.h"
 
-#include <ctype.h>
+#include <ini.h>
+#include <pthread.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/files/text_file.h"
 #include "base/mem.h"
 #include "base/text.h"
+
+#define BASE64_DIGITS \
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
 
 void credentials_free(struct credentials *c)
 {
@@ -28,92 +33,109 @@ void credentials_free(struct credentials *c)
     memset(c, 0, sizeof *c);
 }
 
-static bool is_blank(char c)
-{
-    return c == ' ' || c == '\t' || c == '\r';
-}
+/* ---- values ---- */
 
-/* ---- values ----
- * No key has a blank, so a '#' or ';' behind one begins a comment. Names of
- * files have both. */
-
+/* No key has a blank, so a '#' or ';' behind one begins a comment. */
 static size_t until_comment(const char *s, size_t len)
 {
     for (size_t i = 1; i < len; i++) {
-        if ((s[i] == '#' || s[i] == ';') && is_blank(s[i - 1])) {
+        if ((s[i] == '#' || s[i] == ';') && strchr(" \t", s[i - 1]) != NULL) {
             return i;
         }
     }
     return len;
 }
 
-/* The value between its quotes, those of text programs too; NULL: it has none.
- */
-static const char *between_quotes(const char *s, size_t *len)
+static bool is_key(const char *s, size_t len, const char *key)
 {
-    static const char *const pairs[][2] = {
-        {"\"", "\""},
-        {"'", "'"},
-        {"\xe2\x80\x9c", "\xe2\x80\x9d"}, /* U+201C, U+201D */
-        {"\xe2\x80\x9e", "\xe2\x80\x9c"}, /* U+201E, U+201C */
-        {"\xe2\x80\x98", "\xe2\x80\x99"}, /* U+2018, U+2019 */
+    return len == strlen(key) && strncasecmp(s, key, len) == 0;
+}
+
+/* Returns the member of @c that the key names, or NULL. */
+static char **field_of(struct credentials *c, const char *key, size_t len)
+{
+    const struct {
+        const char *key;
+        char **field;
+    } fields[] = {
+        {"aws_access_key_id", &c->access_key},
+        {"aws_secret_access_key", &c->secret_key},
+        {"aws_session_token", &c->session_token},
+        {"region", &c->region},
+        {"endpoint_url", &c->endpoint},
+        {"ca_bundle", &c->ca_file},
+        {"pinned_key", &c->pinned_key},
+        {"services", &c->services},
     };
 
-    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
-        size_t n = strlen(pairs[i][0]);
-        if (*len > 2 * n && memcmp(s, pairs[i][0], n) == 0 &&
-            memcmp(s + *len - n, pairs[i][1], n) == 0) {
-            *len -= 2 * n;
-            return s + n;
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        if (is_key(key, len, fields[i].key)) {
+            return fields[i].field;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
-/* A secret that a program drew, as AWS's and Godwit's: nobody's own secret is
- * such a one in quotes. */
-static bool is_drawn(const char *s, size_t len)
+/* Other keys than ours are ignored, and an empty value is as none. */
+static void take_pair(struct credentials *c, const char *key, const char *value)
 {
-    size_t good = 0;
+    size_t key_len = strlen(key), len = strlen(value);
+    char **field;
 
-    while (good < len && (isalnum((unsigned char)s[good]) ||
-                          strchr("+/=", s[good]) != NULL)) {
-        good++;
+    key = text_file_trim(key, &key_len);
+    field = field_of(c, key, key_len);
+    value = text_file_trim(value, &len);
+    if (field != &c->ca_file) { /* the name of a file may have anything */
+        len = until_comment(value, len);
+        value = text_file_trim(value, &len);
     }
-    return len == 40 && good == len;
+    if (is_key(key, key_len, "ignore_configured_endpoint_urls")) {
+        c->ignores_endpoints = is_key(value, len, "true");
+    } else if (field != nullptr) {
+        if (*field != nullptr) {
+            mem_wipe(*field, strlen(*field));
+            free(*field);
+        }
+        *field = len > 0 ? mem_strndup(value, len) : nullptr;
+    }
 }
 
-/* Take the quotes off @field; false: it has none. */
-static bool unquote(char **field)
+/* Returns the length of the straight or curly quote at @s, or 0. */
+static size_t quote_len(const char *s)
 {
-    size_t len = *field != NULL ? strlen(*field) : 0;
-    const char *inner = len > 0 ? between_quotes(*field, &len) : NULL;
-
-    if (inner != NULL) {
-        memmove(*field, inner, len);
-        memset(*field + len, 0, strlen(*field + len));
+    if (s != nullptr && text_starts(s, "\xe2\x80")) {
+        return ((unsigned char)s[2] & 0xf8) == 0x98 ? 3 : 0;
     }
-    return inner != NULL;
+    return s != nullptr && (*s == '"' || *s == '\'');
 }
 
-/* Quotes may be a part of a secret that a person chose. They are none where the
- * file has its other keys in quotes, too. */
-static void unquote_all(struct credentials *c)
+/* Quotes may be a part of a secret that a person chose, but not of a generated
+ * one, which has 40 digits of base64. */
+static bool has_quotes(const struct credentials *c)
 {
-    bool quotes = unquote(&c->access_key);
-    size_t len = c->secret_key != NULL ? strlen(c->secret_key) : 0;
-    const char *inner = len > 0 ? between_quotes(c->secret_key, &len) : NULL;
+    size_t n = quote_len(c->secret_key);
 
-    if (inner != NULL && (quotes || is_drawn(inner, len))) {
-        unquote(&c->secret_key);
-    }
-    unquote(&c->session_token);
-    unquote(&c->region);
-    unquote(&c->endpoint);
-    unquote(&c->ca_file);
+    return quote_len(c->access_key) || quote_len(c->session_token) ||
+           quote_len(c->region) || quote_len(c->endpoint) ||
+           quote_len(c->ca_file) ||
+           (n > 0 && strlen(c->secret_key) == 40 + 2 * n &&
+            strspn(c->secret_key + n, BASE64_DIGITS) == 40 &&
+            quote_len(c->secret_key + n + 40) == n);
 }
 
 /* ---- lines ---- */
+
+struct reading {
+    const char *rest, *end; /* of the text */
+    const char *profile;
+    struct credentials *out;
+    size_t line_len, indent; /* of the line that inih has */
+    bool inside, found;      /* the profile's section */
+    /* A key without a value (as s3) has settings of its own below it: those
+     * that are indented more. SIZE_MAX: there is no such key. */
+    size_t above;
+    bool for_s3; /* that key is s3, in a section of services */
+};
 
 /* "[profile name]" is how ~/.aws/config writes "[name]". */
 static bool names_section(const char *s, size_t len, const char *profile)
@@ -127,105 +149,54 @@ static bool names_section(const char *s, size_t len, const char *profile)
     return len == strlen(profile) && memcmp(s, profile, len) == 0;
 }
 
-/* An empty value is as none. */
-static void set_value(char **field, const char *value, size_t len)
+/* Gives inih the next line. It also notes what inih does not tell: the indent,
+ * and a section's whole name, which inih cuts to 49 bytes. */
+static char *next_line(char *line, int room, void *arg)
 {
-    if (*field != NULL) {
-        mem_wipe(*field, strlen(*field));
-        free(*field);
+    struct reading *r = arg;
+    const char *begin = r->rest, *stop, *text;
+
+    mem_wipe(line, r->line_len);
+    if (begin == r->end) {
+        return nullptr;
     }
-    *field = len > 0 ? mem_strndup(value, len) : NULL;
-}
-
-static bool is_key(const char *s, size_t len, const char *key)
-{
-    return len == strlen(key) && strncasecmp(s, key, len) == 0;
-}
-
-/* "key = value" within the section; others than ours are ignored. */
-static void take_pair(struct credentials *c, const char *line, size_t len,
-                      const char *equals)
-{
-    size_t key_len = (size_t)(equals - line);
-    size_t value_len = len - key_len - 1;
-    const char *value = text_file_trim(equals + 1, &value_len);
-
-    line = text_file_trim(line, &key_len);
-    if (!is_key(line, key_len, "ca_bundle")) {
-        value_len = until_comment(value, value_len);
-        value = text_file_trim(value, &value_len);
-    }
-    if (is_key(line, key_len, "aws_access_key_id")) {
-        set_value(&c->access_key, value, value_len);
-    } else if (is_key(line, key_len, "aws_secret_access_key")) {
-        set_value(&c->secret_key, value, value_len);
-    } else if (is_key(line, key_len, "aws_session_token")) {
-        set_value(&c->session_token, value, value_len);
-    } else if (is_key(line, key_len, "region")) {
-        set_value(&c->region, value, value_len);
-    } else if (is_key(line, key_len, "endpoint_url")) {
-        set_value(&c->endpoint, value, value_len);
-    } else if (is_key(line, key_len, "ca_bundle")) {
-        set_value(&c->ca_file, value, value_len);
-    } else if (is_key(line, key_len, "pinned_key")) {
-        set_value(&c->pinned_key, value, value_len);
-    } else if (is_key(line, key_len, "services")) {
-        set_value(&c->services, value, value_len);
-    } else if (is_key(line, key_len, "ignore_configured_endpoint_urls")) {
-        c->ignores_endpoints = is_key(value, value_len, "true");
-    }
-}
-
-/* Where in a text a line stands. */
-struct place {
-    bool inside; /* the section */
-    bool found;  /* it was there */
-    /* A key without a value (as s3) has settings of its own below it: those
-     * that are indented more. SIZE_MAX: there is no such key. */
-    size_t above;
-    bool for_s3; /* that key is s3, in a section of services */
-};
-
-static int take_line(struct credentials *c, const char *line, size_t len,
-                     const char *profile, struct place *at, struct err *err)
-{
-    const char *begin = line;
-    const char *equals;
-    size_t indent;
-
-    line = text_file_trim(line, &len);
-    if (len == 0 || *line == '#' || *line == ';') {
-        return 0;
-    }
+    stop = memchr(begin, '\n', (size_t)(r->end - begin));
+    r->rest = stop != nullptr ? stop + 1 : r->end;
+    r->line_len = (size_t)(r->rest - begin);
+    text = text_file_trim(begin, &r->line_len);
+    r->indent = (size_t)(text - begin);
+    CHECK(r->line_len < (size_t)room);
+    memcpy(line, text, r->line_len);
+    line[r->line_len] = '\0';
     if (*line == '[') {
-        len = until_comment(line, len);
-        line = text_file_trim(line, &len);
-        if (line[len - 1] != ']') {
-            return err_set(err, ERR_BAD_INPUT, "a section has no ']'");
-        }
-        at->inside = names_section(line + 1, len - 2, profile);
-        at->found = at->found || at->inside;
-        at->above = SIZE_MAX;
-        return 0;
+        r->inside = names_section(line + 1, strcspn(line + 1, "]"), r->profile);
+        r->found = r->found || r->inside;
+        r->above = SIZE_MAX;
     }
-    equals = memchr(line, '=', len);
-    if (equals == NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "expected a [section] or \"key = value\"");
-    }
-    indent = (size_t)(line - begin);
-    if (indent <= at->above) {
-        size_t key_len = (size_t)(equals - line);
-        const char *key = text_file_trim(line, &key_len);
+    return line;
+}
 
-        at->above = equals + 1 == line + len ? indent : SIZE_MAX;
-        at->for_s3 =
-            text_starts(profile, "services ") && is_key(key, key_len, "s3");
+static int on_pair(void *arg, const char *, const char *key, const char *value)
+{
+    struct reading *r = arg;
+
+    if (r->indent <= r->above) {
+        r->above = *value == '\0' ? r->indent : SIZE_MAX;
+        r->for_s3 = text_starts(r->profile, "services ") && text_ieq(key, "s3");
     }
-    if (at->inside && (indent <= at->above || at->for_s3)) {
-        take_pair(c, line, len, equals);
+    if (r->inside && (r->indent <= r->above || r->for_s3)) {
+        take_pair(r->out, key, value);
     }
-    return 0;
+    return 1;
+}
+
+/* A session token is longer than inih's usual line, and a secret may begin like
+ * a comment. */
+static void set_up_inih(void)
+{
+    ini_use_stack = false;
+    ini_max_line = ini_initial_alloc = CREDENTIALS_FILE_MAX + 3;
+    ini_allow_inline_comments = false;
 }
 
 /* Adds a section's values to @c. Returns ERR_NOT_FOUND if there is no such
@@ -233,25 +204,35 @@ static int take_line(struct credentials *c, const char *line, size_t len,
 static int take_section(const char *text, size_t len, const char *profile,
                         struct credentials *c, struct err *err)
 {
-    const char *end = text + len;
-    unsigned number = 1;
-    struct place at = {.above = SIZE_MAX};
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    struct reading r = {.rest = text,
+                        .end = text + len,
+                        .profile = profile,
+                        .out = c,
+                        .above = SIZE_MAX};
+    int bad_line;
 
-    for (const char *line = text; line < end; number++) {
-        const char *stop = memchr(line, '\n', (size_t)(end - line));
-        int rc;
-
-        stop = stop != NULL ? stop : end;
-        rc = take_line(c, line, (size_t)(stop - line), profile, &at, err);
-        if (rc != 0) {
-            return err_wrap(err, rc, "line %u", number);
-        }
-        line = stop + 1;
+    if (len > CREDENTIALS_FILE_MAX) {
+        return err_set(err, ERR_BAD_INPUT, "larger than %zu bytes",
+                       CREDENTIALS_FILE_MAX);
     }
-    unquote_all(c);
-    return at.found
-               ? 0
-               : err_set(err, ERR_NOT_FOUND, "has no section [%s]", profile);
+    pthread_once(&once, set_up_inih);
+    bad_line = ini_parse_stream(next_line, &r, on_pair, &r);
+    CHECK(bad_line >= 0); /* or memory has run out */
+    if (bad_line > 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "line %d: expected a [section] or \"key = value\"",
+                       bad_line);
+    }
+    if (!r.found) {
+        return err_set(err, ERR_NOT_FOUND, "has no section [%s]", profile);
+    }
+    if (has_quotes(c)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "section [%s] has a value in quotes; remove them",
+                       profile);
+    }
+    return 0;
 }
 
 int credentials_parse(const char *text, size_t len, const char *profile,

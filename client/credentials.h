@@ -72,10 +72,8 @@ int credentials_of_file(const char *path, struct credentials *out,
  * section is missing, and ERR_BAD_INPUT for a malformed line or a missing key.
  *
  * As in AWS's SDKs, a '#' or ';' starts a comment if it is at the beginning of
- * a line or follows a space. Quotes around a value are removed. However, in a
- * secret key that a person chose, the quotes may be part of the key. So the
- * secret key's quotes are removed only if the access key is quoted too, or if
- * the secret looks generated (40 base64 characters). */
+ * a line or follows a space. Quotes are never removed. A value in quotes is
+ * refused, except a secret key that a person chose: they may be part of it. */
 int credentials_parse(const char *text, size_t len, const char *profile,
                       struct credentials *out, struct err *err);
 

@@ -57,7 +57,7 @@ def test_credentials(server, save):
     access, secret = server.credentials
     path = save("credentials", "# Schlüssel\n[default] # main\n"
                 f"aws_access_key_id = {access} # mine\n"
-                f"aws_secret_access_key = \"{secret}\"\n"
+                f"aws_secret_access_key = {secret}\n"
                 "region = us-east-1\n")
     env = environment(AWS_SHARED_CREDENTIALS_FILE=path,
                       GODWIT_ENDPOINT=server.endpoint)

@@ -125,7 +125,7 @@ static void indented_keys_are_keys_unless_they_belong_to_another(void **state)
 
 #define DRAWN "abcdefghijklmnopqrstuvwxyz0123456789+/AB"
 
-static void comments_and_quotes_are_no_part_of_a_key(void **state)
+static void comments_are_no_part_of_a_key(void **state)
 {
     static const struct {
         const char *access, *secret; /* as they are written */
@@ -134,10 +134,7 @@ static void comments_and_quotes_are_no_part_of_a_key(void **state)
         {"A # mine", DRAWN " ; mine", "A", DRAWN},
         {"A\t#", "s#e;c\"r'e=t #x", "A", "s#e;c\"r'e=t"},
         {"A", "#secret", "A", "#secret"},
-        {"\"A\"", "\"own secret\" # c", "A", "own secret"},
-        {"'A'", DRAWN, "A", DRAWN},
-        {"\xe2\x80\x9cG\xe2\x80\x9d", "\xe2\x80\x9cS\xe2\x80\x9d", "G", "S"},
-        {"A", "\"" DRAWN "\"", "A", DRAWN},
+        {"A", ";a:b=c", "A", ";a:b=c"},
         {"A", "\"own\"", "A", "\"own\""},
         {"A", "\"", "A", "\""},
         {"\xc2\xa0G\xc2\xa0", "S\xc2\xa0\r", "G", "S"},
@@ -171,6 +168,23 @@ static void names_of_files_are_kept_whole(void **state)
     credentials_free(&c);
 }
 
+/* inih by itself cuts names of sections to 49 bytes, and lines to 200. */
+static void long_names_and_tokens_are_kept_whole(void **state)
+{
+    char *text = mem_printf("[%060d]\n" PAIR("A1", "S1") "aws_session_token = %09000d\n"
+                            "[%060d]\n" PAIR("A2", "S2"), 1, 7, 2);
+    char *profile = mem_printf("%060d", 1);
+    struct credentials c = {};
+
+    (void)state;
+    assert_int_equal(
+        credentials_parse(text, strlen(text), profile, &c, nullptr), 0);
+    assert_int_equal(strlen(c.session_token), 9000);
+    expect_keys(&c, "A1", "S1");
+    free(profile);
+    free(text);
+}
+
 static void what_comes_later_wins(void **state)
 {
     static const char text[] = "[default]\n" PAIR("A1", "S1") PAIR("A2", "S2");
@@ -198,7 +212,12 @@ static void bad_texts_are_told(void **state)
          ERR_BAD_INPUT, "no aws_access_key_id"},
         {"[default]\nnonsense\n", ERR_BAD_INPUT, "line 2"},
         {"[default\n" PAIR("A", "S"), ERR_BAD_INPUT, "line 1"},
-        {"[\n", ERR_BAD_INPUT, "']'"},
+        {"[\n", ERR_BAD_INPUT, "expected a [section]"},
+        {"[default]\n" PAIR("'A'", "S"), ERR_BAD_INPUT, "in quotes"},
+        {"[default]\n" PAIR("\xe2\x80\x9cG\xe2\x80\x9d", "S"), ERR_BAD_INPUT,
+         "in quotes"},
+        {"[default]\n" PAIR("A", "\"" DRAWN "\""), ERR_BAD_INPUT, "in quotes"},
+        {"[default]\nregion = \"eu\"\n", ERR_BAD_INPUT, "in quotes"},
     };
 
     (void)state;
@@ -313,8 +332,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(sections_are_found),
         cmocka_unit_test(indented_keys_are_keys_unless_they_belong_to_another),
-        cmocka_unit_test(comments_and_quotes_are_no_part_of_a_key),
+        cmocka_unit_test(comments_are_no_part_of_a_key),
         cmocka_unit_test(names_of_files_are_kept_whole),
+        cmocka_unit_test(long_names_and_tokens_are_kept_whole),
         cmocka_unit_test(what_comes_later_wins),
         cmocka_unit_test(bad_texts_are_told),
         cmocka_unit_test_setup(the_order_of_sources_holds, clean),
