@@ -1,10 +1,12 @@
 #include "client/http_endpoint.h"
 
 #include <arpa/inet.h>
+#include <curl/curl.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -16,88 +18,81 @@ static int bad_endpoint(struct err *err, const char *url, const char *why)
     return err_set(err, ERR_BAD_INPUT, "endpoint %s: %s", url, why);
 }
 
-/* "host", "host:port", "[v6]" or "[v6]:port"; *@port is what follows or "". */
-static bool split_authority(const char *p, size_t len, char **host, char **port)
-{
-    const char *end = p + len;
-    const char *host_end;
-    const char *host_start = p;
-
-    if (len > 0 && p[0] == '[') {
-        host_start = p + 1;
-        host_end = memchr(p, ']', len);
-        if (host_end == NULL) {
-            return false;
-        }
-        p = host_end + 1;
-    } else {
-        host_end = memchr(p, ':', len);
-        host_end = host_end != NULL ? host_end : end;
-        p = host_end;
-    }
-    if (host_end == host_start || host_end - host_start > HOST_MAX ||
-        (p != end && (*p != ':' || p + 1 == end))) {
-        return false;
-    }
-    *host = mem_strndup(host_start, (size_t)(host_end - host_start));
-    *port =
-        p == end ? mem_strdup("") : mem_strndup(p + 1, (size_t)(end - p - 1));
-    return true;
-}
-
 static bool host_chars_ok(const char *host)
 {
     for (; *host != '\0'; host++) {
-        if ((unsigned char)*host <= ' ' || strchr("/?#@\\\"<>", *host) ||
-            (unsigned char)*host >= 0x7f) {
+        if ((unsigned char)*host >= 0x7f) {
             return false;
         }
     }
     return true;
+}
+
+/* Lets libcurl find the host and the port, as it will for each request. Returns
+ * why it cannot, or NULL. */
+static const char *split(const char *url, struct http_endpoint *e)
+{
+    CURLU *u = curl_url();
+    char *host = nullptr, *port = nullptr, *zone = nullptr;
+    CURLUcode code;
+
+    CHECK(u != nullptr);
+    code = curl_url_set(u, CURLUPART_URL, url, 0);
+    if (code == CURLUE_OK &&
+        curl_url_get(u, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
+        curl_url_get(u, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) ==
+            CURLUE_OK) {
+        e->host = mem_strndup(host + (*host == '['), strcspn(host, "]") - (*host == '['));
+        e->port = mem_strdup(port);
+    }
+    if (e->host != nullptr &&
+        curl_url_get(u, CURLUPART_ZONEID, &zone, 0) == CURLUE_OK) {
+        char *address = e->host;
+
+        e->host = mem_printf("%s%%%s", address, zone);
+        free(address);
+    }
+    curl_free(zone);
+    curl_free(host);
+    curl_free(port);
+    curl_url_cleanup(u);
+    if (code == CURLUE_BAD_PORT_NUMBER ||
+        (e->port != nullptr && strcmp(e->port, "0") == 0)) {
+        return "the port must be from 1 to 65535";
+    }
+    if (e->host == nullptr || strlen(e->host) > HOST_MAX || text_ends(e->authority, ":")) {
+        return "is not host:port";
+    }
+    /* The header Host is signed as it is written, so it must be ASCII. */
+    return host_chars_ok(e->host) ? nullptr : "has a character that is not valid in a host name";
 }
 
 int http_endpoint_parse(const char *url, struct http_endpoint *out,
                         struct err *err)
 {
-    struct http_endpoint e = {0};
-    const char *p = url;
-    uint64_t port;
+    struct http_endpoint e = {.tls = strncasecmp(url, "https://", 8) == 0};
+    const char *p, *why;
     size_t len;
 
     if (strchr(url, '@') != NULL) { /* what is before it may be a password */
         return bad_endpoint(err, strrchr(url, '@'),
                             "has a user or password; give only host and port");
     }
-    if (strncasecmp(p, "https://", 8) == 0) {
-        e.tls = true;
-        p += 8;
-    } else if (strncasecmp(p, "http://", 7) == 0) {
-        p += 7;
-    } else {
+    if (!e.tls && strncasecmp(url, "http://", 7) != 0) {
         return bad_endpoint(err, url,
                             "does not begin with http:// or https://");
     }
+    p = strchr(url, '/') + 2;
     len = strcspn(p, "/?#");
     if (p[len] != '\0' && strcmp(p + len, "/") != 0) {
         return bad_endpoint(err, url, "has a path; give only host and port");
     }
-    if (!split_authority(p, len, &e.host, &e.port)) {
-        return bad_endpoint(err, url, "is not host:port");
-    }
-    if (!host_chars_ok(e.host)) {
-        http_endpoint_free(&e);
-        return bad_endpoint(err, url,
-                            "has a character that is not valid in a host name");
-    }
-    if (e.port[0] == '\0') {
-        free(e.port);
-        e.port = mem_strdup(e.tls ? "443" : "80");
-    }
-    if (!text_u64(e.port, &port) || port == 0 || port > 65535) {
-        http_endpoint_free(&e);
-        return bad_endpoint(err, url, "the port must be from 1 to 65535");
-    }
     e.authority = mem_strndup(p, len);
+    why = split(url, &e);
+    if (why != nullptr) {
+        http_endpoint_free(&e);
+        return bad_endpoint(err, url, why);
+    }
     *out = e;
     return 0;
 }
@@ -127,7 +122,7 @@ bool http_endpoint_same(const char *a, const char *b)
     bool same = http_endpoint_parse(a, &x, NULL) == 0 &&
                 http_endpoint_parse(b, &y, NULL) == 0 && x.tls == y.tls &&
                 is_same_host(x.host, y.host) &&
-                strtoul(x.port, NULL, 10) == strtoul(y.port, NULL, 10);
+                strcmp(x.port, y.port) == 0;
 
     http_endpoint_free(&x);
     http_endpoint_free(&y);
