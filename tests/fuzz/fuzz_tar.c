@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "fleet/tar.h"
+#include "gateway/s3/upload/tar_reader.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -34,7 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     /* Sums would be hard to guess: make them right. */
     uint8_t *copy = malloc(size + 1);
     struct bytes b = {copy, size};
-    struct tar_reader r = {fetch, &b, size, 0};
+    struct tar_reader *r = tar_reader_new(fetch, &b, size);
     static struct tar_member m;
     struct err err = {{0}};
     uint64_t last = 0;
@@ -59,7 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         copy[at + 155] = ' ';
     }
     while (code == 0 && more) {
-        code = tar_next(&r, &m, &more, &err);
+        code = tar_reader_next(r, &m, &more, &err);
         if (code == 0 && more) {
             const char *key;
             CHECK(m.offset > last && m.offset <= size);
@@ -74,6 +75,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         }
     }
     CHECK(code == 0 || err.text[0] != '\0');
+    tar_reader_free(r);
     free(copy);
     return 0;
 }

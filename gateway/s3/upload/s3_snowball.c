@@ -24,6 +24,7 @@
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/sealed/envelope.h"
 #include "gateway/s3/upload/s3_upload.h"
+#include "gateway/s3/upload/tar_reader.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/version_order.h"
 #include "meta/tables/usage/meta_limit.h"
@@ -417,14 +418,14 @@ static int take_member(struct snowball *s, const struct tar_member *m,
 
 static int take_all(struct snowball *s, bool *replied, struct err *err)
 {
-    struct tar_reader reader = {fetch, s, s->tar.size_bytes, 0};
+    struct tar_reader *reader = tar_reader_new(fetch, s, s->tar.size_bytes);
     struct tar_member *m = mem_alloc(sizeof *m);
     struct err last = {{0}};
     bool more = true;
     int rc = 0, end;
 
     while (rc == 0 && more) {
-        rc = tar_next(&reader, m, &more, err);
+        rc = tar_reader_next(reader, m, &more, err);
         if (rc == 0 && more && s->members++ == S3_SNOWBALL_MEMBERS_MAX) {
             rc = err_set(err, ERR_LIMIT, "the tar has more than %d members",
                          S3_SNOWBALL_MEMBERS_MAX);
@@ -432,6 +433,7 @@ static int take_all(struct snowball *s, bool *replied, struct err *err)
             rc = take_member(s, m, replied, err);
         }
     }
+    tar_reader_free(reader);
     free(m);
     end = end_round(s, &last); /* those before the bad one stay */
     if (rc == 0 && end != 0) {

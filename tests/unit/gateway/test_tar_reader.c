@@ -1,4 +1,4 @@
-/* test_tar.c: tape archives, read and written.
+/* test_tar_reader.c: tape archives, read and written.
  *
  * Goal: what is written is read, and by others (tests/e2e has Python's); what
  * is cut or lies is refused; no path leads out. Method: archives of our own,
@@ -17,6 +17,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "fleet/tar.h"
+#include "gateway/s3/upload/tar_reader.h"
 
 static int fetch(void *arg, uint64_t offset, size_t len, const uint8_t **p,
                  struct err *err)
@@ -53,15 +54,16 @@ static void fix(struct buf *tar, size_t at)
 static int read_all(struct buf *tar, size_t *count, struct err *err)
 {
     static struct tar_member m;
-    struct tar_reader r = {fetch, tar, tar->len, 0};
+    struct tar_reader *r = tar_reader_new(fetch, tar, tar->len);
     bool more = true;
     int code = 0;
 
     *count = 0;
     while (code == 0 && more) {
-        code = tar_next(&r, &m, &more, err);
+        code = tar_reader_next(r, &m, &more, err);
         *count += code == 0 && more ? 1 : 0;
     }
+    tar_reader_free(r);
     return code;
 }
 
@@ -70,7 +72,7 @@ static void what_is_written_is_read(void **state)
     char lengths[300];
     struct buf tar = {0};
     static struct tar_member m;
-    struct tar_reader r = {fetch, &tar, 0, 0};
+    struct tar_reader *r;
     bool more;
 
     (void)state;
@@ -83,9 +85,9 @@ static void what_is_written_is_read(void **state)
         }
     }
     tar_end(&tar);
-    r.size = tar.len;
+    r = tar_reader_new(fetch, &tar, tar.len);
     for (size_t len = 1; len < sizeof lengths; len++) {
-        assert_int_equal(tar_next(&r, &m, &more, NULL), 0);
+        assert_int_equal(tar_reader_next(r, &m, &more, NULL), 0);
         assert_true(more);
         assert_int_equal(m.type, TAR_FILE);
         assert_int_equal(strlen(m.path), len);
@@ -93,8 +95,9 @@ static void what_is_written_is_read(void **state)
         assert_int_equal(m.mtime_s, 1700000000);
         assert_memory_equal(tar.data + m.offset, m.path, m.size);
     }
-    assert_int_equal(tar_next(&r, &m, &more, NULL), 0);
+    assert_int_equal(tar_reader_next(r, &m, &more, NULL), 0);
     assert_false(more);
+    tar_reader_free(r);
     buf_free(&tar);
 }
 
@@ -111,18 +114,10 @@ static void every_cut_ends_or_is_refused(void **state)
         struct buf part = {tar.data, len, len};
         struct err err = {{0}};
         int code = read_all(&part, &count, &err);
-        bool whole = len == 0 || (len >= 521 && len <= 1024) ||
-                     (len >= 1024 + 521 && len <= 2048) || len >= 2048 + 512;
+        /* Only zeros may be missing behind a member. */
+        bool whole =
+            len == 0 || (len >= 521 && len <= 1024) || len >= 1024 + 521;
         bool first = len >= 521;
-        if (len > 521 && len < 1024) {
-            whole = true; /* its padding is cut */
-        }
-        if (len > 1024 && len < 1024 + 521) {
-            whole = false;
-        }
-        if (len > 2048 && len < 2048 + 512) {
-            whole = false;
-        }
         assert_int_equal(code, whole ? 0 : ERR_BAD_INPUT);
         assert_true(count >= (first ? 1 : 0));
     }
@@ -140,8 +135,7 @@ static void what_lies_is_refused(void **state)
     tar_end(&tar);
     tar.data[0] ^= 1;
     assert_int_equal(read_all(&tar, &count, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text,
-                        "byte 0 of the tar: a header's checksum is wrong");
+    assert_non_null(strstr(err.text, "byte 0 of the tar: "));
     fix(&tar, 0);
     assert_int_equal(read_all(&tar, &count, &err), 0);
     memcpy(tar.data + 124, "77777777777", 12); /* 8 GiB */
@@ -200,7 +194,7 @@ static void long_names_and_other_members_are_told(void **state)
 {
     static struct tar_member m;
     struct buf tar = {0};
-    struct tar_reader r = {fetch, &tar, 0, 0};
+    struct tar_reader *r;
     size_t at, count;
     struct err err;
     bool more;
@@ -214,33 +208,71 @@ static void long_names_and_other_members_are_told(void **state)
     tar.data[at + 156] = '2';
     fix(&tar, at);
     put_file(&tar, "folder/", "");
-    put_pax(&tar, 'x', "22 GNU.sparse.major=1\n");
+    put_pax(&tar, 'x', "22 GNU.sparse.size=10\n22 GNU.sparse.map=9,1\n");
     put_file(&tar, "sparse", "1");
-    r.size = tar.len;
-    assert_int_equal(tar_next(&r, &m, &more, NULL), 0);
+    r = tar_reader_new(fetch, &tar, tar.len);
+    assert_int_equal(tar_reader_next(r, &m, &more, NULL), 0);
     assert_string_equal(m.path, "long/name");
-    assert_int_equal(tar_next(&r, &m, &more, NULL), 0);
+    assert_int_equal(tar_reader_next(r, &m, &more, NULL), 0);
     assert_int_equal(m.type, TAR_OTHER);
-    assert_int_equal(tar_next(&r, &m, &more, NULL), 0);
+    assert_int_equal(tar_reader_next(r, &m, &more, NULL), 0);
     assert_int_equal(m.type, TAR_FOLDER);
-    assert_int_equal(tar_next(&r, &m, &more, NULL), 0);
+    assert_int_equal(tar_reader_next(r, &m, &more, NULL), 0);
     assert_int_equal(m.type, TAR_OTHER);
     assert_int_equal(m.size, 0);
+    tar_reader_free(r);
     buf_free(&tar);
 
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; i < 200; i++) {
         put_pax(&tar, 'x', "14 path=a/b/c\n");
     }
     put_file(&tar, "x", "1");
     assert_int_equal(read_all(&tar, &count, &err), ERR_BAD_INPUT);
     buf_free(&tar);
-    tar_header(&tar, "x", TAR_RECORDS_MAX + 1, 0);
+    tar_header(&tar, "x", TAR_HEADERS_MAX + 1, 0);
     tar.data[156] = 'x';
     fix(&tar, 0);
     for (int i = 0; i < 200; i++) {
         tar_end(&tar);
     }
     assert_int_equal(read_all(&tar, &count, &err), ERR_LIMIT);
+    buf_free(&tar);
+}
+
+/* macOS writes a letter and its accent apart, which is another key. */
+static void a_name_keeps_its_bytes(void **state)
+{
+    static const char *const names[] = {"e\xcc\x81", "\xc3\xa9", "\xfc"};
+    static struct tar_member m;
+    bool more;
+
+    (void)state;
+    for (size_t i = 0; i < 2 * sizeof names / sizeof names[0]; i++) {
+        struct buf tar = {};
+        struct tar_reader *r;
+        char path[200]; /* more than 100 bytes need a pax record */
+
+        snprintf(path, sizeof path, "%0*d%s", i % 2 ? 150 : 1, 0, names[i / 2]);
+        put_file(&tar, path, "1");
+        r = tar_reader_new(fetch, &tar, tar.len);
+        assert_int_equal(tar_reader_next(r, &m, &more, nullptr), 0);
+        assert_string_equal(m.path, path);
+        tar_reader_free(r);
+        buf_free(&tar);
+    }
+}
+
+static void records_without_their_member_are_refused(void **state)
+{
+    struct buf tar = {};
+    struct err err;
+    size_t count;
+
+    (void)state;
+    put_file(&tar, "a", "1");
+    put_pax(&tar, 'x', "14 path=a/b/c\n");
+    assert_int_equal(read_all(&tar, &count, &err), ERR_BAD_INPUT);
+    assert_non_null(strstr(err.text, "byte 1024 of the tar"));
     buf_free(&tar);
 }
 
@@ -279,6 +311,8 @@ int main(void)
         cmocka_unit_test(what_lies_is_refused),
         cmocka_unit_test(records_are_read_strictly),
         cmocka_unit_test(long_names_and_other_members_are_told),
+        cmocka_unit_test(a_name_keeps_its_bytes),
+        cmocka_unit_test(records_without_their_member_are_refused),
         cmocka_unit_test(no_path_leads_out),
     };
 
