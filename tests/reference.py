@@ -33,6 +33,7 @@ VALUES = """\
 Each option is a flag, or a line `key = value` in the file of `--config FILE`; flags win, but a repeatable one adds to the file's values. Brackets
 give the default, then the range. In a file, only `#` begins a comment, and only double quotes enclose a value.
 So a command that itself begins and ends with a double quote needs a further pair around it.
+Like Godwit's other text files, the file must be UTF-8. It may have a byte-order mark, and its lines may end in CR LF.
 [Sizes and times](CLI.md#sizes-and-times) can have units."""
 # The page of each group in `godwit help`. The last group is described on the index itself.
 GROUP_PAGES = {
