@@ -409,8 +409,9 @@ static const char *scan_spelt(const char *s, const char *format,
         return nullptr;
     }
     date = (struct calendar_date){tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday};
-    *time_ms = calendar_days_of(date) * DAY_MS +
-               (uint64_t)(tm.tm_hour * 3600 + tm.tm_min * 60 + tm.tm_sec) * 1000;
+    *time_ms =
+        calendar_days_of(date) * DAY_MS +
+        (uint64_t)(tm.tm_hour * 3600 + tm.tm_min * 60 + tm.tm_sec) * 1000;
     tm = tm_of(*time_ms);
     len = strftime(again, sizeof again, spelling, &tm);
     return len == (size_t)(rest - s) && memcmp(again, s, len) == 0 ? rest

@@ -42,7 +42,8 @@ static const char *split(const char *url, struct http_endpoint *e)
         curl_url_get(u, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
         curl_url_get(u, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) ==
             CURLUE_OK) {
-        e->host = mem_strndup(host + (*host == '['), strcspn(host, "]") - (*host == '['));
+        e->host = mem_strndup(host + (*host == '['),
+                              strcspn(host, "]") - (*host == '['));
         e->port = mem_strdup(port);
     }
     if (e->host != nullptr &&
@@ -60,11 +61,14 @@ static const char *split(const char *url, struct http_endpoint *e)
         (e->port != nullptr && strcmp(e->port, "0") == 0)) {
         return "the port must be from 1 to 65535";
     }
-    if (e->host == nullptr || strlen(e->host) > HOST_MAX || text_ends(e->authority, ":")) {
+    if (e->host == nullptr || strlen(e->host) > HOST_MAX ||
+        text_ends(e->authority, ":")) {
         return "is not host:port";
     }
     /* The header Host is signed as it is written, so it must be ASCII. */
-    return host_chars_ok(e->host) ? nullptr : "has a character that is not valid in a host name";
+    return host_chars_ok(e->host)
+               ? nullptr
+               : "has a character that is not valid in a host name";
 }
 
 int http_endpoint_parse(const char *url, struct http_endpoint *out,
@@ -121,8 +125,7 @@ bool http_endpoint_same(const char *a, const char *b)
     struct http_endpoint x = {0}, y = {0};
     bool same = http_endpoint_parse(a, &x, NULL) == 0 &&
                 http_endpoint_parse(b, &y, NULL) == 0 && x.tls == y.tls &&
-                is_same_host(x.host, y.host) &&
-                strcmp(x.port, y.port) == 0;
+                is_same_host(x.host, y.host) && strcmp(x.port, y.port) == 0;
 
     http_endpoint_free(&x);
     http_endpoint_free(&y);

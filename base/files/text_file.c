@@ -81,9 +81,9 @@ bool text_file_is_utf16(const void *text, size_t len)
 {
     const uint8_t *p = text;
 
-    return len >= 2 && ((p[0] == 0) != (p[1] == 0) ||
-                        memcmp(p, "\xff\xfe", 2) == 0 ||
-                        memcmp(p, "\xfe\xff", 2) == 0);
+    return len >= 2 &&
+           ((p[0] == 0) != (p[1] == 0) || memcmp(p, "\xff\xfe", 2) == 0 ||
+            memcmp(p, "\xfe\xff", 2) == 0);
 }
 
 void text_file_unmark(struct buf *text)

@@ -16,7 +16,7 @@ struct buf;
 struct err;
 
 /* The one message for every other encoding. */
-#define TEXT_FILE_NOT_UTF8                                                 \
+#define TEXT_FILE_NOT_UTF8                                                \
     "the text is not UTF-8; convert it with iconv -f ENCODING -t UTF-8, " \
     "where ENCODING is usually UTF-16 or CP1252"
 

@@ -55,7 +55,8 @@ int json_take_time(void *out, const struct json_node *n,
                typed_duration_ms(n->text, &v) == NULL;
     } else if (good) {
         good = len > 0 && (n->text[len - 1] < '0' || n->text[len - 1] > '9') &&
-               typed_short_duration_ms(n->text, &v) && v <= YEARS_MAX * 366 * DAY_MS;
+               typed_short_duration_ms(n->text, &v) &&
+               v <= YEARS_MAX * 366 * DAY_MS;
     }
     if (!good || v == 0) {
         return json_refuse(err, at,

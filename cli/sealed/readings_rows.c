@@ -151,9 +151,8 @@ static void take_logged(struct reading *r, const struct json_node *line)
 static struct json_tree *wrap(const char *line, size_t len, struct buf *json)
 {
     bool is_text = text_utf8(line, len) && memchr(line, 0, len) == NULL;
-    char *text = is_text
-                     ? mem_strndup(line, len)
-                     : base64_write(line, len, mem_alloc(BASE64_MAX(len)));
+    char *text = is_text ? mem_strndup(line, len)
+                         : base64_write(line, len, mem_alloc(BASE64_MAX(len)));
     struct json_writer w = json_write_start(json);
     struct json_tree *tree;
 

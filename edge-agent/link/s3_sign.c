@@ -35,8 +35,7 @@ int s3_keys_read(const char *path, const char *region, struct s3_keys *out,
 {
     struct s3_keys k = {0};
     struct buf text = {0};
-    int code =
-        stored_text_read(path, KEY_FILE_MAX, &text, err);
+    int code = stored_text_read(path, KEY_FILE_MAX, &text, err);
 
     if (code != 0) {
         return code;

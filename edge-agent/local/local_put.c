@@ -94,7 +94,8 @@ static int read_duration(struct request *r, struct intake_what *what,
     if (text == NULL) {
         return 0;
     }
-    if (typed_duration_ms(text, &ms) != nullptr || ms > INTAKE_DURATION_MAX_MS) {
+    if (typed_duration_ms(text, &ms) != nullptr ||
+        ms > INTAKE_DURATION_MAX_MS) {
         return err_set(err, ERR_BAD_INPUT,
                        "x-godwit-duration must be a time of at most 7d, such "
                        "as 10s or 1500ms");

@@ -427,9 +427,9 @@ static void send_part(struct flight *f)
     char text[BASE64_MAX(PRIM_MD5)];
     char *more = mem_printf("partNumber=%zu&", l->done + 1);
     char *path = upload_path(l, more);
-    char *fields =
-        mem_printf("Content-MD5: %s\r\n%s", base64_write(f->md5, PRIM_MD5, text),
-                   sync_key_headers(f->sync));
+    char *fields = mem_printf("Content-MD5: %s\r\n%s",
+                              base64_write(f->md5, PRIM_MD5, text),
+                              sync_key_headers(f->sync));
     struct uplink_request r = {.method = "PUT",
                                .path = path,
                                .fields = fields,

@@ -25,8 +25,7 @@
      SESSION_CONTEXT_MAX + 2 * 4 + 8 + SESSION_PERSON_ID + SESSION_GRANT_MAX + \
      8)
 
-_Static_assert(BASE64_MAX(HEAD + CLAIMS_MAX + AEAD_TAG) <=
-                   SESSION_TOKEN_MAX,
+_Static_assert(BASE64_MAX(HEAD + CLAIMS_MAX + AEAD_TAG) <= SESSION_TOKEN_MAX,
                "every token fits");
 _Static_assert(BASE64_MAX(SECRET_BYTES) == SESSION_SECRET + 1, "exactly");
 

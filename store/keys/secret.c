@@ -113,8 +113,8 @@ static bool parse(const char *stored, struct sealed *out)
 {
     size_t len = strlen(stored);
     bool valid = secret_is_encrypted(stored) && len <= META_STORED_SECRET_MAX &&
-                 base64_read(stored + PREFIX_LEN, len - PREFIX_LEN,
-                               out->bytes, &out->len) &&
+                 base64_read(stored + PREFIX_LEN, len - PREFIX_LEN, out->bytes,
+                             &out->len) &&
                  out->len >= SECRET_SEALED(0);
 
     out->number = valid ? load_u32(out->bytes) : 0;

@@ -55,8 +55,7 @@ void apply_notices_of_removal(struct request *r, const char *row,
     if (path == NULL || stat(path, &st) != 0 || !S_ISREG(st.st_mode)) {
         return;
     }
-    if (text_file_read(path, JSON_TREE_BYTES_MAX, &text,
-                       NULL) == 0 &&
+    if (text_file_read(path, JSON_TREE_BYTES_MAX, &text, NULL) == 0 &&
         json_tree_read(text.data, text.len, &tree, NULL) == 0 &&
         (row != NULL ? declares_user(json_tree_root(tree), row)
                      : declares_key(json_tree_root(tree), access_key))) {

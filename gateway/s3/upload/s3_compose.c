@@ -12,8 +12,7 @@
 #define MD5_SIZE 16
 
 /* A composite checksum is at its longest with SHA-512 and 10,000 parts. */
-_Static_assert(BASE64_MAX(DIGEST_MAX) + sizeof "-10000" - 1 <=
-                   S3_CHECKSUM_TEXT,
+_Static_assert(BASE64_MAX(DIGEST_MAX) + sizeof "-10000" - 1 <= S3_CHECKSUM_TEXT,
                "a checksum's text has room");
 _Static_assert(2 * MD5_SIZE + sizeof "-10000" - 1 <= META_ETAG_MAX,
                "an ETag has room");

@@ -42,8 +42,8 @@ static la_ssize_t on_read(struct archive *, void *arg, const void **block)
                           "than %d bytes",
                           (unsigned long long)r->member_at, TAR_HEADERS_MAX);
     } else if (r->at < r->size) {
-        size_t len = r->size - r->at < TAR_BLOCK ? (size_t)(r->size - r->at)
-                                                 : TAR_BLOCK;
+        size_t len =
+            r->size - r->at < TAR_BLOCK ? (size_t)(r->size - r->at) : TAR_BLOCK;
         const uint8_t *p;
 
         r->code = r->fetch(r->arg, r->at, len, &p, &r->why);
@@ -68,8 +68,10 @@ struct tar_reader *tar_reader_new(tar_fetch fetch, void *arg, uint64_t size)
 {
     struct tar_reader *r = mem_alloc(sizeof *r);
 
-    *r = (struct tar_reader){
-        .archive = archive_read_new(), .fetch = fetch, .arg = arg, .size = size};
+    *r = (struct tar_reader){.archive = archive_read_new(),
+                             .fetch = fetch,
+                             .arg = arg,
+                             .size = size};
     CHECK(r->archive != nullptr);
     CHECK(archive_read_support_format_tar(r->archive) == ARCHIVE_OK);
     return r;
