@@ -253,7 +253,7 @@ bool edge_delivery(struct request *r, struct command_more *more)
     more->device = r->user->device;
     more->sequence = sequence;
     more->floor = meta_device_floor(r->store->meta, more->device, floor);
-    more->mark = meta_knows_fleets(r->store->meta) ? mark : 0;
+    more->mark = mark;
     return true;
 }
 

@@ -564,7 +564,7 @@ static int make_command(struct round *w, const struct meta_device *d,
             .name = bytes_of(d->name),
             .policy = bytes_of(d->policy),
             .settings = bytes_of((const char *)settings->data)};
-        device_row_command(w->r->store, d, &next, w->r->time_ms,
+        device_row_command(d, &next, w->r->time_ms,
                            &w->r->command);
     }
     json_tree_free(tree);

@@ -22,7 +22,6 @@
 #define RESOURCE "arn:aws:s3:::%s/%s*" /* a device's bucket and prefix */
 /* An older server would drop overrides, and enrol nobody in a write-only group.
  */
-#define FORMAT_MERGE 11
 
 int device_name_check(const char *field, const char *name, struct err *err)
 {
@@ -152,18 +151,7 @@ int device_terms_merge(const char *old, const struct json_node *patch,
     return rc;
 }
 
-int device_check_upgraded(struct store *store, const char *field,
-                          struct err *err)
-{
-    if (meta_format(store->meta) < FORMAT_MERGE) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "%s: is possible only when all servers have been upgraded", field);
-    }
-    return 0;
-}
-
-static int check_write_only(struct store *store, const struct device_terms *t,
+static int check_write_only(const struct device_terms *t,
                             const struct meta_bucket *bucket, struct err *err)
 {
     if (t->may_read) {
@@ -177,7 +165,7 @@ static int check_write_only(struct store *store, const struct device_terms *t,
             "history; run godwit bucket set %s --versioning on",
             t->bucket);
     }
-    return device_check_upgraded(store, "write_only", err);
+    return 0;
 }
 
 int device_terms_check(struct store *store, const struct device_terms *t,
@@ -206,7 +194,7 @@ int device_terms_check(struct store *store, const struct device_terms *t,
     }
     rc = meta_bucket_get(store->meta, t->bucket, &bucket, err);
     if (rc == 0 && t->write_only) {
-        rc = check_write_only(store, t, &bucket, err);
+        rc = check_write_only(t, &bucket, err);
     }
     meta_bucket_free(&bucket);
     if (rc == 0 && !is_for_cluster(t) && !has_keys) {
@@ -452,11 +440,11 @@ int device_row_of_group(struct store *store, const struct meta_device_group *g,
     return rc;
 }
 
-void device_row_command(struct store *store, const struct meta_device *old,
+void device_row_command(const struct meta_device *old,
                         const struct command_device *d, uint64_t time_ms,
                         struct buf *out)
 {
-    if (old != NULL && meta_knows_updates(store->meta)) {
+    if (old != NULL) {
         COMMAND(out, DEVICE_PUT_IF, .device = *d,
                 .read = command_device_digest(bytes_of(old->policy),
                                               bytes_of(old->settings),

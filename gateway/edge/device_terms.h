@@ -56,10 +56,6 @@ void device_terms_put(const struct device_terms *t, struct buf *out);
  * The caller frees it. */
 char *device_terms_of(const char *iam, const char *settings);
 
-/* Returns ERR_BAD_INPUT, and names @field, until all servers know merged
- * settings and write-only devices. */
-int device_check_upgraded(struct store *store, const char *field,
-                          struct err *err);
 /* Applies @patch (base/json/json_merge.h) to the terms @old. @out points into
  * *@tree, which the caller frees, also after a failure. */
 int device_terms_merge(const char *old, const struct json_node *patch,
@@ -106,9 +102,8 @@ bool device_group_seals_names(const struct meta_device_group *g);
 
 /* Makes the command that replaces @old, which is NULL for a new device, by @d.
  * The catalogue answers ERR_PRECONDITION if the device has changed since @old
- * was read, and ERR_NOT_FOUND if it was removed. Until all servers are upgraded
- * it cannot check this. */
-void device_row_command(struct store *store, const struct meta_device *old,
+ * was read, and ERR_NOT_FOUND if it was removed. */
+void device_row_command(const struct meta_device *old,
                         const struct command_device *d, uint64_t time_ms,
                         struct buf *out);
 

@@ -418,9 +418,7 @@ static void prepare(struct batch *b, const struct batch_object *o,
         return;
     }
     item->status = BATCH_RETRY;
-    if (meta_knows_fleets(b->r->store->meta)) {
-        more.mark = batch_mark(o->key, o->time_ms, o->len + o->segment_len);
-    }
+    more.mark = batch_mark(o->key, o->time_ms, o->len + o->segment_len);
     if ((o->flags & BATCH_DELETE) != 0) {
         COMMAND(&item->command, OBJECT_DELETE, .bucket = bytes_of(bucket),
                 .key = bytes_of(o->key), .time_ms = b->r->date_ms);

@@ -147,9 +147,6 @@ static int store_state(struct request *r, const struct json_node *state,
         take_requests(d, json_at(state, "requests"), err) != 0) {
         return ERR_BAD_INPUT;
     }
-    if (!meta_knows_keeping(r->store->meta)) {
-        return err_set(err, ERR_UNAVAILABLE, META_KEEPING_NEEDS_UPGRADE);
-    }
     COMMAND(&r->command, DEVICE_KEPT, .number = r->user->device,
             .holdings = c->holdings, .mark = c->mark, .objects = c->objects,
             .triggers_refused = c->triggers_refused,

@@ -16,7 +16,6 @@
 #include "gateway/tls_auto.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/devices/meta_device.h"
-#include "meta/tables/devices/meta_kept.h"
 #include "store/documents/s3_replication.h"
 
 static bool is_of_other_store(const struct request *r, const char *ca)
@@ -57,14 +56,14 @@ static int has_kin(struct meta *m, const char *name, bool *has, struct err *err)
 
 /* A device's keep rules last until its first policy here. If the redaction
  * makes that policy, it must have them too. */
-static char *make_patch(struct meta *m, const struct meta_device *d,
+static char *make_patch(const struct meta_device *d,
                         const struct json_node *former)
 {
     struct json_tree *settings = json_tree_of(d->settings);
     const char *document =
         json_text_or(json_tree_root(settings), "policy.document", "");
     char *patch = former_policy_patch(
-        former, document, *document == '\0' && meta_knows_keeping(m));
+        former, document, *document == '\0');
 
     json_tree_free(settings);
     return patch;
@@ -102,7 +101,7 @@ int former_redaction_keep(struct request *r, struct meta_device *d,
         return 0;
     }
     rc = has_kin(m, bucket, &carries, err);
-    patch = rc == 0 && carries ? make_patch(m, d, former) : NULL;
+    patch = rc == 0 && carries ? make_patch(d, former) : NULL;
     if (patch == NULL) {
         return rc;
     }

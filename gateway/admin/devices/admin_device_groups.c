@@ -28,19 +28,13 @@
 #include "store/store.h"
 
 #define CODE_USES_MAX 1000000 /* more than one catalogue is meant to hold */
-#define FORMAT_NAMES 9 /* older programs would give devices a plain folder */
 
 /* ---- defaults ---- */
 
-static int check_names(struct store *store, const char *prefix, struct err *err)
+static int check_names(const char *prefix, struct err *err)
 {
     size_t len = strlen(prefix);
 
-    if (meta_format(store->meta) < FORMAT_NAMES) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "names: a group can seal names only when all servers "
-                       "have been upgraded");
-    }
     if (prefix[len - 1] != '/' || !seal_name_formed(prefix, len)) {
         return err_set(err, ERR_BAD_INPUT,
                        "prefix: with names, it must be a sealed name that ends "
@@ -78,7 +72,7 @@ static int check_terms(struct store *store, const char *name,
             "prefix it could write to any folder of the bucket");
     }
     if (t->names) {
-        rc = check_names(store, t->prefix, err);
+        rc = check_names(t->prefix, err);
     }
     if (rc == 0) {
         rc = check_namesake(store, name, t, err);

@@ -395,11 +395,6 @@ int admin_device_parcel_put(struct request *r, struct err *err)
     if (request_param(r, "share") == NULL) {
         return err_set(err, ERR_BAD_INPUT, "share: this parameter is required");
     }
-    if (!meta_knows_parcels(r->store->meta)) {
-        return admin_refuse(
-            r, S3_PreconditionFailed,
-            "upgrade all servers before sending parcels to devices");
-    }
     do {
         rc = change(r, share, err);
     } while (rc == ERR_BUSY && ++tries < DEVICE_TRIES_MAX);

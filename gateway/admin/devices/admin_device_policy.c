@@ -246,14 +246,13 @@ static int set_for_target(struct request *r, const struct device_change *change,
                          : set_for_all(r, change, err);
 }
 
-static int check_patch(struct request *r, const struct json_node *body,
-                       struct err *err)
+static int check_patch(const struct json_node *body, struct err *err)
 {
     if (body->count != 1 || body->first->kind != JSON_OBJECT) {
         return err_set(err, ERR_BAD_INPUT,
                        "merge: must be an object, and the only member");
     }
-    return device_check_upgraded(r->store, "merge", err);
+    return 0;
 }
 
 static void warn_of_device(const struct meta_device *d, struct buf *lines)
@@ -319,17 +318,11 @@ int admin_device_policy(struct request *r, struct err *err)
     given = change.patch != NULL ? change.patch : body;
     if (change.patch != NULL) {
         ended.only_removals = true;
-        rc = check_patch(r, body, err);
+        rc = check_patch(body, err);
     } else {
         change.own = own = mem_strndup(body->raw, body->raw_len);
         rc = device_policy_check((const char *)r->document.data,
                                  r->document.len, err);
-    }
-    if (rc == 0 && !meta_knows_keeping(r->store->meta) &&
-        (json_at(body, "keep") != NULL ||
-         json_at(change.patch, "keep") != NULL)) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "policy: keep: " META_KEEPING_NEEDS_UPGRADE);
     }
     if (rc == 0) {
         rc = pattern_warnings_refuse_keep(given, err);

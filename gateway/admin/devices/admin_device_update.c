@@ -165,7 +165,7 @@ int admin_device_group_replace(struct request *r, const char *name,
                        "and parcels",
                        META_DEVICE_SETTINGS_MAX);
     }
-    if (old != NULL && meta_knows_updates(r->store->meta)) {
+    if (old != NULL) {
         COMMAND(&r->command, DEVICE_GROUP_IF, .group = g,
                 .read = command_device_digest(bytes_of(old), bytes_of(""),
                                               (uint8_t[META_FINGERPRINT]){0}),
@@ -256,11 +256,6 @@ int admin_device_update_put(struct request *r, struct err *err)
     }
     if (request_param(r, "share") == NULL) {
         return err_set(err, ERR_BAD_INPUT, "share: this parameter is required");
-    }
-    if (!meta_knows_updates(r->store->meta)) {
-        return admin_refuse(
-            r, S3_PreconditionFailed,
-            "upgrade all servers before offering updates to devices");
     }
     rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
     rc = rc == 0 ? offer(r, &group, share, err) : rc;

@@ -490,8 +490,7 @@ static int propose_ask(struct request *r, const struct asked *a, uint64_t id,
             .user = bytes_of(r->user->root ? "root" : r->user->name),
             .user_arn = bytes_of(r->user->arn), .time_ms = r->time_ms);
     /* A prefix can be the whole name of a recording. */
-    if (audit_hashes_keys(r->store->audit) &&
-        meta_format(r->store->meta) >= META_FORMAT_HIDES_PREFIX) {
+    if (audit_hashes_keys(r->store->audit)) {
         command_add_more(&r->command, 0,
                          &(struct command_more){.hides_prefix = true});
     }
@@ -523,10 +522,6 @@ int admin_fetch(struct request *r, struct err *err)
 
     if (rc != 0) {
         return rc;
-    }
-    if (!meta_knows_keeping(r->store->meta)) {
-        return admin_refuse(r, S3_PreconditionFailed,
-                            META_KEEPING_NEEDS_UPGRADE);
     }
     rc = a.group != NULL ? check_group(r, &a, err) : check_device(r, &a, err);
     if (rc == 0) {

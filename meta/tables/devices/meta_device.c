@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "meta/format.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -167,21 +166,6 @@ int meta_devices_local(struct meta *m, const char *after, size_t max,
 }
 
 /* ---- groups ---- */
-
-bool meta_knows_fleets(const struct meta *m)
-{
-    return meta_format(m) >= format_of_command(COMMAND_DEVICE_JOIN);
-}
-
-bool meta_knows_updates(const struct meta *m)
-{
-    return meta_format(m) >= format_of_command(COMMAND_DEVICE_GROUP_IF);
-}
-
-bool meta_knows_parcels(const struct meta *m)
-{
-    return meta_format(m) >= format_of_command(COMMAND_TIMELINE_BEGIN);
-}
 
 #define GROUPS "SELECT name, defaults, policy, expires, uses FROM device_group"
 

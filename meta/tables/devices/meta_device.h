@@ -95,18 +95,6 @@ int meta_device_groups(struct meta *m, struct meta_device_group **out,
                        size_t *count, struct err *err);
 void meta_device_group_free(struct meta_device_group *g);
 
-/* Returns true if the cluster's data format (meta/format.h) supports two
- * features: groups of devices, and fingerprints of the objects that devices
- * deliver. */
-bool meta_knows_fleets(const struct meta *m);
-
-/* Returns true if the cluster's format (meta/format.h) supports conditional
- * changes to devices and device groups. The cluster needs conditional changes
- * in order to offer updates of the agent software to a group's devices. */
-bool meta_knows_updates(const struct meta *m);
-/* Returns true if all servers accept "parcels" in the defaults of a group. */
-bool meta_knows_parcels(const struct meta *m);
-
 /* Totals over all enrolled devices, from the local copy. */
 struct meta_fleet {
     uint64_t devices;

@@ -3,13 +3,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
-#include "meta/format.h"
 #include "meta/read/meta_internal.h"
-
-bool meta_knows_keeping(const struct meta *m)
-{
-    return meta_format(m) >= format_of_command(COMMAND_FETCH_ASK);
-}
 
 /* ---- holdings ---- */
 

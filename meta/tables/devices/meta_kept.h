@@ -10,11 +10,6 @@
 struct err;
 struct meta;
 
-/* Returns true if all servers know the commands of command_fetch.h. */
-bool meta_knows_keeping(const struct meta *m);
-#define META_KEEPING_NEEDS_UPGRADE \
-    "upgrade all servers before devices keep recordings"
-
 /* What a device has last said. It is forgotten when the device enrols anew. */
 struct meta_kept {
     char *holdings;       /* JSON; NULL until it has reported them */
