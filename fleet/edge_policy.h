@@ -209,9 +209,8 @@ int edge_policy_open(const void *document, size_t len, const char *device,
 /* Parses a range of hours such as "22-6". Returns false if it is invalid. */
 bool edge_hours(const char *text, unsigned *from, unsigned *to);
 
-/* Returns true if @p redacts a nested member. Agents of release 0.4.0 and older
- * accept such a policy, but look only at the top level. So later ones confirm
- * it with this number in their reports. */
+/* Returns true if @p redacts a nested member. The agent then has this number in
+ * its reports, without which a server of release 0.8.0 raises an alarm. */
 bool edge_policy_is_nested(const struct edge_policy *p);
 #define EDGE_REDACTS_NESTED "redacts_nested"
 

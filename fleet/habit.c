@@ -126,6 +126,9 @@ void habit_put(const struct habit *h, const char *report, size_t len,
     if (h->absent_ms != 0) {
         json_write_u64(&w, "absent_ms", h->absent_ms);
     }
+    if (h->agent[0] != '\0') {
+        json_write_text(&w, "agent", h->agent);
+    }
     json_write_finish(&w);
     /* Only an empty object has no quote. */
     buf_str(out, memchr(members, '"', rest) != NULL ? "," : "");
@@ -155,6 +158,7 @@ void habit_read(const char *stored, struct habit *out)
         .absent_ms = json_u64_or(habit, "absent_ms", 0),
         .unplanned_ms = json_u64_or(habit, "unplanned_ms", 0),
         .rejected_ms = json_u64_or(habit, "rejected_ms", 0)};
+    json_copy_text(habit, "agent", out->agent, sizeof out->agent);
     json_tree_free(tree);
 }
 

@@ -16,6 +16,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "fleet/release.h"
+
 struct buf;
 struct json_node;
 
@@ -37,6 +39,8 @@ struct habit {
     uint64_t replaced_ms; /* the same for watched files that reuse a name */
     uint64_t stopped_ms;  /* for what a sudden stop has lost, or may have */
     uint64_t absent_ms;   /* for files on a volume that is gone */
+    /* The release that the last report's User-Agent named, or "". */
+    char agent[RELEASE_VERSION_MAX + 1];
 };
 
 /* Updates @h for a report that arrived at @now_ms. @seen_ms is the time of the

@@ -122,3 +122,12 @@ int keep_orders_read(const struct json_node *document, const char *device,
     out->count = count;
     return 0;
 }
+
+bool keep_is_wanted(const char *settings)
+{
+    struct json_tree *tree = json_tree_of(settings);
+    bool wanted = json_is_true(json_tree_root(tree), "policy.keeps");
+
+    json_tree_free(tree);
+    return wanted;
+}

@@ -19,10 +19,18 @@ struct json_node;
 struct json_writer;
 
 #define KEEP_ORDERS_DOMAIN "orders 1\n"
-/* An agent that can keep has this member, with the value 1, in its reports and
- * in its request to enrol. */
+/* These members of a report are 1 if the agent takes keep rules, and rules that
+ * declare times. They may be 0 while an update is on trial. Servers of release
+ * 0.8.0 also demand them in a request to enrol. */
 #define KEEP_ABLE "keeps"
-#define KEEP_TIMES_ABLE "keeps_times" /* it takes rules that declare times */
+#define KEEP_TIMES_ABLE "keeps_times"
+
+/* The metadata that gives the period of an object that was kept. */
+#define KEEP_RECORDED "godwit-recorded"
+#define KEEP_RECORDED_MAX 64 /* bytes of its value: two times */
+
+/* Returns true if the policy in a device's @settings has keep rules. */
+bool keep_is_wanted(const char *settings);
 
 /* The device tracks each unfinished request in memory. The orders list up to as
  * many cancelled ones again. */

@@ -5,7 +5,6 @@
 #include "base/json/json_tree.h"
 #include "base/text.h"
 #include "crypto/prim.h"
-#include "fleet/edge_policy.h"
 
 /* A device that reports more cannot use up the numbers that are exact in
  * JavaScript. */
@@ -34,25 +33,6 @@ enum obedience obedience_of(const struct json_node *policy,
     return mark == NULL || strcmp(mark, obedience_mark(document, own)) == 0
                ? OBEDIENCE_CURRENT
                : OBEDIENCE_FOREIGN;
-}
-
-bool obedience_misses_nested(const char *device, const struct json_node *policy,
-                             const struct json_node *report)
-{
-    const char *document = json_text_or(policy, "document", "");
-    struct edge_policy p;
-    uint64_t version;
-    bool nested;
-
-    if (json_u64_or(report, EDGE_REDACTS_NESTED, 0) > 0 ||
-        obedience_of(policy, report) != OBEDIENCE_CURRENT ||
-        edge_policy_open(document, strlen(document), device, &version, &p,
-                         NULL) != 0) {
-        return false;
-    }
-    nested = edge_policy_is_nested(&p);
-    edge_policy_free(&p);
-    return nested;
 }
 
 uint64_t obedience_next_version(const struct json_node *policy,

@@ -31,11 +31,6 @@ const char *obedience_mark(const char *text, char out[OBEDIENCE_MARK_TEXT]);
 enum obedience obedience_of(const struct json_node *policy,
                             const struct json_node *report);
 
-/* Returns true if @device has applied a @policy that redacts nested members,
- * but its agent is too old to remove them. */
-bool obedience_misses_nested(const char *device, const struct json_node *policy,
-                             const struct json_node *report);
-
 /* Returns a version above those of @policy and @report, and at least @least. */
 uint64_t obedience_next_version(const struct json_node *policy,
                                 const struct json_node *report, uint64_t least);

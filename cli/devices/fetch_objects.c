@@ -21,7 +21,7 @@
 #include "client/s3_client.h"
 #include "crypto/seal/seal_name.h"
 #include "fleet/init_segment.h"
-#include "fleet/keep_support.h"
+#include "fleet/keep_orders.h"
 
 #define RECORDED "meta." KEEP_RECORDED
 #define DEVICE_TIME "meta.godwit-device-time"

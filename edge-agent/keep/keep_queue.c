@@ -15,7 +15,7 @@
 #include "edge-agent/keep/keep_internal.h"
 #include "edge-agent/sync/sync.h"
 #include "edge-agent/sync/sync_reference.h"
-#include "fleet/keep_support.h"
+#include "fleet/keep_orders.h"
 
 #define PREPAID_SHARE 50 /* A crash wastes at most 2% of the day's limit. */
 

@@ -20,7 +20,6 @@
 #include "edge-agent/sync/sync_parcel.h"
 #include "edge-agent/sync/sync_update.h"
 #include "fleet/keep_orders.h"
-#include "fleet/keep_support.h"
 
 #define RENEW_AGAIN_MS (10 * 60 * 1000)
 #define SETTINGS_MS (24 * 60 * 60 * 1000)

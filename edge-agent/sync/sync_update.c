@@ -15,7 +15,7 @@
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/update/update_state.h"
-#include "fleet/keep_support.h"
+#include "fleet/keep_orders.h"
 
 struct sync_update {
     struct update_options o;

@@ -13,8 +13,8 @@
 #include "cluster/ca_cert.h"
 #include "cluster/cluster.h"
 #include "crypto/tls/pki.h"
+#include "fleet/agent_needs.h"
 #include "fleet/batch.h"
-#include "fleet/keep_support.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/http_loop.h"
 #include "gateway/http/request.h"
@@ -148,23 +148,57 @@ static bool judge_peer(struct request *r, const struct edge_peer *p)
     return true;
 }
 
-/* An agent that cannot keep would deliver all that it records. After a 503 it
- * holds on to its objects, and still reports and takes updates. */
+static bool is_delivering(const struct request *r)
+{
+    return r->op == S3_OP_EdgeBatch ||
+           !(text_starts(r->path, EDGE_PATH) || text_ieq(r->method, "GET") ||
+             text_ieq(r->method, "HEAD"));
+}
+
+/* Returns ERR_UNSUPPORTED if the agent's deliveries would break the device's
+ * policy, or the error that keeps this from being decided. */
+static int check_agent(struct request *r, struct err *err)
+{
+    const char *user_agent = request_header(r, "user-agent");
+    const struct agent_release named = agent_release_named(user_agent);
+    struct meta_device d = {.policy = nullptr};
+    struct agent_need need;
+    int rc;
+
+    if (named.name[0] == '\0' ||
+        !release_is_newer(r->user->least_agent, named.name)) {
+        return 0;
+    }
+    rc = meta_device_local(r->store->meta, r->user->device, &d, err);
+    if (rc != 0) {
+        return rc;
+    }
+    need = agent_need_of_settings(agent_release_asking(user_agent, d.report),
+                                  d.settings);
+    meta_device_free(&d);
+    if (need.fit != AGENT_LEAKS) {
+        return 0;
+    }
+    return err_set(err, ERR_UNSUPPORTED,
+                   "the agent is too old for its policy: " AGENT_NEED_FORMAT,
+                   AGENT_NEED_ARGS(need));
+}
+
+/* After a 503, every agent holds on to its objects, and still reports and takes
+ * updates. The oldest would drop an object that they are denied. */
 static bool admit_delivery(struct request *r)
 {
-    if (!r->user->keeps ||
-        !keep_agent_is_too_old(request_header(r, "user-agent"))) {
+    struct err err = {};
+
+    if (r->user->least_agent == nullptr || !is_delivering(r) ||
+        check_agent(r, &err) == 0) {
         return true;
     }
     if (r->op == S3_OP_EdgeBatch) {
-        edge_error(r, 503, KEEP_AGENT_TOO_OLD);
+        edge_error(r, 503, "%s", err.text);
         return false;
     }
-    if (text_starts(r->path, EDGE_PATH) || text_ieq(r->method, "GET") ||
-        text_ieq(r->method, "HEAD")) {
-        return true;
-    }
-    return reply_refuse(r, S3_ServiceUnavailable, KEEP_AGENT_TOO_OLD);
+    return reply_refuse(r, S3_ServiceUnavailable, "%s", err.text);
 }
 
 bool edge_authenticate(struct request *r)

@@ -13,9 +13,9 @@
 #include "base/threads/latch.h"
 #include "crypto/base64.h"
 #include "crypto/tls/pki.h"
+#include "fleet/agent_needs.h"
 #include "fleet/edge_policy.h"
 #include "fleet/ended.h"
-#include "fleet/keep_support.h"
 #include "fleet/obedience.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/gateway_internal.h"
@@ -218,17 +218,29 @@ static int compose(struct round *w, const struct json_node *present,
                                    : 0;
 }
 
-/* ---- agents that cannot keep ---- */
+/* ---- agents that are too old ---- */
 
 struct too_old {
     size_t count;
     struct buf names;
-    bool cannot_keep; /* otherwise they only lack declared times */
+    struct agent_need need; /* the newest of their needs */
 };
 
-/* A device that has keep rules already is being held back (edge_auth.c), and
- * must not block the changes of its group. Whether the new policy is valid is
- * left to the change itself. */
+static void add_too_old(struct too_old *found, const char *device,
+                        struct agent_need need)
+{
+    if (found->count == 0 ||
+        release_is_newer(need.release, found->need.release)) {
+        found->need = need;
+    }
+    if (++found->count <= NAMED_MAX) {
+        buf_printf(&found->names, "%s%s", found->count > 1 ? ", " : "", device);
+    }
+}
+
+/* A device whose agent fits its present policy no better has its alarm already,
+ * and must not block the changes of its group. Whether the new policy is valid
+ * is left to the change itself. */
 static void note_if_too_old(struct round *w, const struct meta_device *d,
                             struct too_old *found)
 {
@@ -236,33 +248,30 @@ static void note_if_too_old(struct round *w, const struct meta_device *d,
     const struct json_node *settings;
     struct composed c = {.policy = NULL};
     const char *group = w->change.group;
-    enum keep_support support = keep_support_of(d->report);
-    bool cannot_keep = support == KEEP_SUPPORT_MISSING;
-    char *old;
+    const struct agent_release agent = agent_release_settled(d->report);
+    char *old, *redact;
 
-    if (d->state != META_DEVICE_ENROLLED || support == KEEP_SUPPORT_UNKNOWN ||
-        (cannot_keep ? keep_is_wanted(d->settings)
-                     : keep_times_are_supported(d->report) ||
-                           keep_times_are_wanted(d->settings))) {
+    if (d->state != META_DEVICE_ENROLLED) {
         return;
     }
     tree = json_tree_of(d->settings);
     settings = json_tree_root(tree);
     document = json_tree_of(json_text_or(settings, "policy.document", ""));
     old = copy_value(document, "policy", "{}");
+    redact = copy_value(document, "redact", "");
     if (group == NULL) {
         group = json_text_or(settings, "group", "");
     }
-    if (compose(w, json_at(settings, "policy"), old, group, &c, NULL) == 0 &&
-        (cannot_keep ? keep_field_of(c.policy) != KEEP_FIELD_ABSENT
-                     : keep_declares_times(c.policy)) &&
-        ++found->count <= NAMED_MAX) {
-        found->cannot_keep |= cannot_keep;
-        buf_printf(&found->names, "%s%s", found->count > 1 ? ", " : "",
-                   d->name);
+    if (compose(w, json_at(settings, "policy"), old, group, &c, NULL) == 0) {
+        struct agent_need need = agent_need_of_policy(agent, c.policy, redact);
+
+        if (need.fit > agent_need_of_policy(agent, old, redact).fit) {
+            add_too_old(found, d->name, need);
+        }
     }
     free(c.policy);
     free(c.overrides);
+    free(redact);
     free(old);
     json_tree_free(document);
     json_tree_free(tree);
@@ -292,12 +301,10 @@ static int check_agents(struct round *w, const struct meta_device *one,
         buf_printf(&found.names, " and %zu more", found.count - NAMED_MAX);
     }
     if (found.count > 0) {
-        rc = err_set(
-            err, ERR_BAD_INPUT,
-            "policy: keep: the agent is too old %s; first update it on %s",
-            found.cannot_keep ? "to keep recordings"
-                              : "for start, zone, clock and length",
-            (const char *)found.names.data);
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "policy: " AGENT_NEED_FORMAT "; first update it on %s",
+                     AGENT_NEED_ARGS(found.need),
+                     (const char *)found.names.data);
     }
     buf_free(&found.names);
     round_free(w);
@@ -318,9 +325,6 @@ int device_policy_check_members(struct request *r, const char *group,
 {
     struct round w = {.r = r};
 
-    if (keep_field_of(policy) == KEEP_FIELD_ABSENT) {
-        return 0;
-    }
     known_set(&w.group_policy, group, policy);
     return check_agents(&w, NULL, group, err);
 }
@@ -444,6 +448,16 @@ static void put_others(struct json_writer *out,
     }
 }
 
+static bool has_keep_rules(const char *policy)
+{
+    struct json_tree *tree = json_tree_of(policy);
+    const struct json_node *rules = json_at(json_tree_root(tree), "keep");
+    bool has = rules != nullptr && rules->count > 0;
+
+    json_tree_free(tree);
+    return has;
+}
+
 /* Writes the member "policy". */
 static int put_signed(struct round *w, const char *device, uint64_t version,
                       const struct composed *c, struct json_writer *out,
@@ -476,7 +490,7 @@ static int put_signed(struct round *w, const char *device, uint64_t version,
         if (c->inherited) {
             json_write_bool(out, "inherited", true);
         }
-        if (keep_field_of(c->policy) == KEEP_FIELD_RULES) {
+        if (has_keep_rules(c->policy)) {
             json_write_bool(out, "keeps", true);
         }
         json_write_text(out, "document", (const char *)document.data);
@@ -564,8 +578,7 @@ static int make_command(struct round *w, const struct meta_device *d,
             .name = bytes_of(d->name),
             .policy = bytes_of(d->policy),
             .settings = bytes_of((const char *)settings->data)};
-        device_row_command(d, &next, w->r->time_ms,
-                           &w->r->command);
+        device_row_command(d, &next, w->r->time_ms, &w->r->command);
     }
     json_tree_free(tree);
     return rc;

@@ -49,9 +49,9 @@ struct device_change {
 int device_policy_check(const char *policy, size_t len, struct err *err);
 
 /* Call these before a change. They return ERR_BAD_INPUT, and name the devices,
- * if it would give the field "keep" to agents that are known to be too old.
- * The first is for @change to @d, or to all devices if that is NULL. The second
- * is for a new @policy of @group. */
+ * if it would give a field to agents that are known to be too old for it
+ * (fleet/agent_needs.h). The first is for @change to @d, or to all devices if
+ * that is NULL. The second is for a new @policy of @group. */
 int device_policy_check_agents(struct request *r, const struct meta_device *d,
                                const struct device_change *change,
                                struct err *err);

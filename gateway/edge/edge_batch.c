@@ -16,7 +16,7 @@
 #include "base/threads/latch.h"
 #include "crypto/digest.h"
 #include "fleet/batch.h"
-#include "fleet/keep_support.h"
+#include "fleet/keep_orders.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/access/s3_access.h"

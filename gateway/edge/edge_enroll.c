@@ -22,10 +22,9 @@
 #include "cluster/ca_cert.h"
 #include "crypto/digest.h"
 #include "crypto/tls/pki.h"
+#include "fleet/agent_needs.h"
 #include "fleet/enrolment.h"
 #include "fleet/former_policy.h"
-#include "fleet/keep_orders.h"
-#include "fleet/keep_support.h"
 #include "fleet/key_id.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_parcel.h"
@@ -49,7 +48,7 @@ struct asked {
     const char *name;                  /* for the code of a group; may be "" */
     const char *sealed_prefix;         /* likewise, if the group seals names */
     const struct json_node *sealed_to; /* the keys of its backlog, or NULL */
-    bool can_keep, can_keep_times;
+    struct agent_release agent;
     uint8_t code_hash[DIGEST_MAX];
     uint8_t key[PKI_FINGERPRINT]; /* of the request */
 };
@@ -92,9 +91,7 @@ static bool read_asked(struct request *r, bool enrols, struct asked *a)
     a->name = json_text_or(json_tree_root(a->tree), "name", "");
     a->sealed_prefix =
         json_text_or(json_tree_root(a->tree), "sealed_prefix", "");
-    a->can_keep = json_u64_or(json_tree_root(a->tree), KEEP_ABLE, 0) > 0;
-    a->can_keep_times =
-        json_u64_or(json_tree_root(a->tree), KEEP_TIMES_ABLE, 0) > 0;
+    a->agent = agent_release_at_most(request_header(r, "user-agent"));
     a->sealed_to = json_at(json_tree_root(a->tree), "sealed_to");
     if (a->sealed_to != NULL && (a->sealed_to->kind != JSON_ARRAY ||
                                  a->sealed_to->count > KEY_IDS_MAX)) {
@@ -285,19 +282,27 @@ static void refuse(struct request *r, const struct asked *a, int rc,
     }
 }
 
-/* Returns ERR_DENIED if the code's device is to keep, but this agent cannot. */
+/* Returns ERR_DENIED if the store would take no object from this agent. */
+static int check_need(const char *device, struct agent_need need,
+                      struct err *err)
+{
+    if (need.fit != AGENT_LEAKS) {
+        return 0;
+    }
+    return err_set(
+        err, ERR_DENIED,
+        "%s: the agent is too old for its policy: " AGENT_NEED_FORMAT, device,
+        AGENT_NEED_ARGS(need));
+}
+
 static int check_agent(struct meta *m, const struct asked *a, struct err *err)
 {
     struct meta_device d = {.policy = NULL};
-    int rc;
+    int rc = meta_device_by_code(m, a->code_hash, &d, err);
 
-    if (a->can_keep && a->can_keep_times) {
-        return 0;
-    }
-    rc = meta_device_by_code(m, a->code_hash, &d, err);
-    if (rc == 0 && (a->can_keep ? keep_times_are_wanted(d.settings)
-                                : keep_is_wanted(d.settings))) {
-        rc = err_set(err, ERR_DENIED, "%s: " KEEP_AGENT_TOO_OLD, d.name);
+    if (rc == 0) {
+        rc = check_need(d.name, agent_need_of_settings(a->agent, d.settings),
+                        err);
     }
     meta_device_free(&d);
     return rc;
@@ -404,10 +409,9 @@ static void join(struct request *r, const struct asked *a,
         answer_again(r, a, EXPIRED);
         return;
     }
-    if (rc == 0 &&
-        (a->can_keep ? !a->can_keep_times && keep_declares_times(g->policy)
-                     : keep_field_of(g->policy) != KEEP_FIELD_ABSENT)) {
-        rc = err_set(&err, ERR_DENIED, "%s: " KEEP_AGENT_TOO_OLD, name);
+    if (rc == 0) {
+        rc = check_need(
+            name, agent_need_of_policy(a->agent, g->policy, nullptr), &err);
     }
     if (rc == 0 && *a->sealed_prefix == '\0' && device_group_seals_names(g)) {
         ask_for_prefix(r, g, name);

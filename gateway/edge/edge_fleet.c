@@ -8,6 +8,7 @@
 #include "base/json/json_tree.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "fleet/agent_needs.h"
 #include "fleet/habit.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/access/edge_auth.h"
@@ -115,6 +116,8 @@ static void make_command(struct request *r, const struct json_node *parsed)
 {
     struct meta_device d = {.policy = NULL};
     const struct buf *report = &r->document;
+    const struct agent_release agent =
+        agent_release_named(request_header(r, "user-agent"));
     struct buf stored = {0};
     struct err err = {{0}};
     struct json_tree *before;
@@ -130,6 +133,7 @@ static void make_command(struct request *r, const struct json_node *parsed)
     before = json_tree_of(d.report);
     habit_note_losses(&habit, json_tree_root(before), parsed, r->time_ms);
     json_tree_free(before);
+    memcpy(habit.agent, agent.name, sizeof habit.agent);
     habit_put(&habit, (const char *)report->data, report->len, &stored);
     if (stored.len <= META_DEVICE_REPORT_MAX) {
         report = &stored;

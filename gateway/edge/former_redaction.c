@@ -62,8 +62,7 @@ static char *make_patch(const struct meta_device *d,
     struct json_tree *settings = json_tree_of(d->settings);
     const char *document =
         json_text_or(json_tree_root(settings), "policy.document", "");
-    char *patch = former_policy_patch(
-        former, document, *document == '\0');
+    char *patch = former_policy_patch(former, document, *document == '\0');
 
     json_tree_free(settings);
     return patch;

@@ -49,12 +49,6 @@ void pattern_warnings_policy(const struct json_node *policy, struct buf *lines)
                        "redact.json.%zu is no pattern. Name a nested "
                        "member with dots alone, as in fields.gps\n",
                        i);
-        } else if (strchr(name, '.') != NULL) {
-            buf_printf(lines,
-                       "redact.json.%zu names a nested member. An agent older "
-                       "than 0.5.0 keeps it, which raises the alarm "
-                       "device-cannot-redact\n",
-                       i);
         }
         i++;
     }

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/s3/blank_header.h"
 #include "base/text.h"
-#include "fleet/keep_support.h"
+#include "fleet/keep_orders.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/http/request.h"

@@ -12,8 +12,8 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "fleet/agent_needs.h"
 #include "fleet/habit.h"
-#include "fleet/keep_orders.h"
 #include "fleet/key_id.h"
 #include "fleet/obedience.h"
 #include "meta/meta.h"
@@ -153,11 +153,17 @@ static bool has_foreign_policy(const struct reported *r, struct buf *why)
                OBEDIENCE_FOREIGN;
 }
 
-static bool cannot_redact(const struct reported *r, struct buf *why)
+static bool has_old_agent(const struct reported *r, struct buf *why)
 {
-    (void)why;
-    return obedience_misses_nested(r->device->name,
-                                   json_at(r->settings, "policy"), r->report);
+    const struct agent_need need = agent_need_of_settings(
+        agent_release_reported(r->device->report), r->device->settings);
+
+    if (need.fit == AGENT_OBEYS) {
+        return false;
+    }
+    buf_printf(why, AGENT_NEED_FORMAT "%s", AGENT_NEED_ARGS(need),
+               need.fit == AGENT_LEAKS ? "; its objects are held back" : "");
+    return true;
 }
 
 static bool lacks_versioning(const struct reported *r, struct buf *why)
@@ -183,13 +189,6 @@ static bool can_destroy_history(const struct reported *r, struct buf *why)
 static bool has_replaced_files(const struct reported *r, struct buf *why)
 {
     return is_recent(r->habit.replaced_ms) && lacks_versioning(r, why);
-}
-
-static bool cannot_keep(const struct reported *r, struct buf *why)
-{
-    (void)why;
-    return json_is_true(r->settings, "policy.keeps") &&
-           figure(r, KEEP_ABLE) == 0;
 }
 
 static bool has_endless_trigger(const struct reported *r, struct buf *why)
@@ -322,17 +321,11 @@ static const struct alarm_kind policy_unknown_alarm = {
     "A device follows a policy that the store does not have, probably because "
     "the catalogue was restored.",
     "Check the policy with godwit edge policy DEVICE show, and set it again."};
-static const struct alarm_kind cannot_redact_alarm = {
-    "device-cannot-redact",
-    "A device's agent is too old to redact nested members, and delivers them.",
-    "Update the agent, or redact the whole top-level member. Erase what must "
-    "not be kept."};
-static const struct alarm_kind cannot_keep_alarm = {
-    "device-cannot-keep",
-    "A device's agent is too old to keep recordings, so the store takes none "
-    "of its objects.",
-    "Update the agent, or remove keep from its policy. Either way, it then "
-    "delivers all that it has queued."};
+static const struct alarm_kind agent_too_old_alarm = {
+    "device-agent-too-old", "A device's agent is too old for its policy.",
+    "Update the agent, or remove the field from its policy. Objects that were "
+    "held back then arrive as the old agent has queued them, so erase what "
+    "must not be kept."};
 static const struct alarm_kind trigger_endless_alarm ALARM_IS_ADVICE = {
     "device-trigger-endless", "A trigger on a device fires without end.",
     "Repair the sensor or the program that fires it. The device goes on "
@@ -415,8 +408,7 @@ static const struct trouble {
      .alarm = &cannot_deliver_alarm},
     {.test = has_foreign_policy, .alarm = &policy_unknown_alarm},
     {.test = seals_to_lost_key, .alarm = &key_lost_alarm},
-    {.test = cannot_redact, .alarm = &cannot_redact_alarm},
-    {.test = cannot_keep, .alarm = &cannot_keep_alarm},
+    {.test = has_old_agent, .alarm = &agent_too_old_alarm},
     {.test = has_endless_trigger, .alarm = &trigger_endless_alarm},
     {.test = has_refused_triggers, .alarm = &triggers_refused_alarm},
     {.test = has_damaged_recordings, .alarm = &recordings_damaged_alarm},

@@ -17,7 +17,7 @@
 #include "base/text.h"
 #include "base/threads/lane.h"
 #include "client/credentials.h"
-#include "fleet/keep_support.h"
+#include "fleet/agent_needs.h"
 #include "meta/propose.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/users/command_user.h"
@@ -764,7 +764,7 @@ static int device_read(struct store *store, const char *number,
     snprintf(name, sizeof name, ACCESS_DEVICE_PREFIX "%s", row.name);
     u = user_new(name, "", false);
     u->device = row.number;
-    u->keeps = keep_is_wanted(row.settings);
+    u->least_agent = agent_least_to_deliver(row.settings);
     memcpy(u->key, row.fingerprint, sizeof u->key);
     rc = iam_read(IAM_IDENTITY, NULL, row.policy, row.policy_len, &u->policy,
                   &why);

@@ -79,7 +79,7 @@ struct access_user {
     struct iam_list tags; /* aws:principaltag/KEY */
     /* The device's number, or 0 if the user is not a device. */
     uint64_t device;
-    bool keeps;                    /* the device's policy has keep rules */
+    const char *least_agent;       /* see agent_least_to_deliver */
     uint8_t key[META_FINGERPRINT]; /* fingerprint of a device's public key */
     /* The fields below describe the access key that was used to look up the
      * user. */

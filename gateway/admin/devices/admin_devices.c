@@ -313,8 +313,7 @@ static int store_device(struct request *r, const struct asked *a,
             bytes_of(a->name), bytes_of((const char *)row.iam.data),
             bytes_of((const char *)row.settings.data), code_hash,
             r->time_ms + a->expires_ms};
-        device_row_command(exists ? &old : NULL, &d, r->time_ms,
-                           &r->command);
+        device_row_command(exists ? &old : NULL, &d, r->time_ms, &r->command);
         rc = request_propose_wait(r, NULL, err);
         rc = rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND ? ERR_BUSY : rc;
         buf_clear(&r->command);

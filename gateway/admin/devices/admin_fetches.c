@@ -10,8 +10,9 @@
 #include "base/json/json_write.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "fleet/agent_needs.h"
+#include "fleet/keep_orders.h"
 #include "fleet/keep_state.h"
-#include "fleet/keep_support.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/admin_devices.h"
@@ -419,6 +420,14 @@ static int check_prefix(struct meta *m, const struct meta_device *d,
                    d->name);
 }
 
+static bool can_keep(const struct meta_device *d)
+{
+    const struct agent_need need = agent_need_of_policy(
+        agent_release_settled(d->report), "{\"keep\":[]}", nullptr);
+
+    return need.fit == AGENT_OBEYS;
+}
+
 static int check_device(struct request *r, const struct asked *a,
                         struct err *err)
 {
@@ -432,7 +441,7 @@ static int check_device(struct request *r, const struct asked *a,
         rc = err_set(err, ERR_PRECONDITION, "device: %s %s", d.name,
                      d.state == META_DEVICE_NEW ? "has not enrolled yet"
                                                 : "was revoked");
-    } else if (keep_support_of(d.report) == KEEP_SUPPORT_MISSING) {
+    } else if (!can_keep(&d)) {
         rc = err_set(err, ERR_PRECONDITION,
                      "device: the agent of %s is too old to keep recordings",
                      d.name);

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
-#include "fleet/keep_support.h"
+#include "fleet/keep_orders.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_kept.h"

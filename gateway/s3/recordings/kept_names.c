@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "fleet/batch.h"
-#include "fleet/keep_support.h"
+#include "fleet/keep_orders.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "policy/metadata.h"

@@ -130,7 +130,7 @@ def test_a_code_ends_when_it_is_replaced_cancelled_or_old(store, tmp_path):
     assert "ends" not in edge(store, "groups")
 
 
-def test_likely_mistakes_are_pointed_out(store, tmp_path):
+def test_likely_mistakes_are_pointed_out(store):
     def warnings(*arguments):
         return store.cli("edge", *arguments, "--ca", store.tls_ca).stderr.decode()
 
@@ -138,9 +138,6 @@ def test_likely_mistakes_are_pointed_out(store, tmp_path):
     enroll = "enroll", "dinghy", "--group", "boats"
     assert "Parcels" not in warnings(*enroll)
     assert "Parcels" in warnings(*enroll, "--bucket", "sensors", "--recipient", AGE)
-    (tmp_path / "p").write_text('{"redact": {"json": ["serial", "place.gps"]}}')
-    said = warnings("policy", "dinghy", "--set", str(tmp_path / "p"))
-    assert "redact.json.1" in said and "redact.json.0" not in said
 
 
 def test_devices_follow_their_group_unless_they_have_a_policy(store, tmp_path):

@@ -175,17 +175,12 @@ def test_a_write_only_agent_accepts_no_deletion_that_would_block_its_key(make_de
     device.proper({"a": b"1"})
 
 
-def test_nested_members_are_redacted_or_raise_an_alarm(store, make_device):
+def test_nested_members_are_redacted(make_device):
     device = make_device(rights=["--write-only"])
     give(device, {"redact": {"json": ["fields.gps"]}})
     device.give("a", b'{"gps":1,"fields":{"gps":2,"celsius":3}}')
     device.flush()
     assert device.read("a")[0] == b'{"gps":1,"fields":{"celsius":3}}'
-    for name, member in ("flat", "gps"), ("outdated", "fields.gps"):
-        with closing(edge_device.Device(store, name, "sensors")) as older:
-            edge(store, f"policy {name} --set", {"redact": {"json": [member]}})
-            assert older.ask("POST", "report", '{"policy_version": 1}')[0] < 300
-    eventually(lambda: "This concerns outdated." in alarm(store, "device-cannot-redact"))
 
 
 def test_a_prefix_that_looks_like_a_pattern_gets_a_warning(store):

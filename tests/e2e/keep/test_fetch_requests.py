@@ -228,18 +228,6 @@ def test_only_trouble_raises_alarms(api, keeper):
     assert not api.alarms_of("just-booted")
 
 
-def test_a_device_that_goes_back_to_an_older_agent_delivers_nothing(api, keeper):
-    tram, older = keeper("tram"), {"User-Agent": "godwit-edge/0.5.0"}
-    assert tram.ask("POST", "report", "{}", older)[0] == 204
-    for method, path in ("POST", "batch"), ("PUT", "/sensors/tram/a"):
-        status, body = tram.ask(method, path, b"", older)
-        assert status == 503 and b"too old" in body
-        tram.disconnect()
-    api("POST", "devices/policy", {}, name="tram")
-    assert "first update it on tram" in api("POST", "devices/policy", KEEP, 400, name="tram")
-    api("DELETE", "devices", name="tram")
-
-
 def test_a_restore_names_the_requests_that_it_undoes(store, api, keeper, tmp_path):
     keeper("ferry")
     keeper("stolen")

@@ -66,7 +66,7 @@ static void a_report_comes_back_as_it_was_sent(void **state)
 {
     static const char *const reports[] = {
         "{}", "{\"a\":{}}", "{\"godwit_habit\":{\"gap_ms\":9},\"b\":1}"};
-    const struct habit habit = {1, 2, 3, 4, 5, 6, 7, 8, 9};
+    const struct habit habit = {1, 2, 3, 4, 5, 6, 7, 8, 9, "0.4.0"};
 
     (void)state;
     for (size_t i = 0; i < sizeof reports / sizeof reports[0]; i++) {

@@ -18,7 +18,6 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "fleet/keep_state.h"
-#include "fleet/keep_support.h"
 
 #define MOMENTS 1000
 #define LENGTH_MAX 12
@@ -140,15 +139,6 @@ static void a_device_s_text_becomes_printable(void **state)
     json_tree_free(tree);
 }
 
-static void only_earlier_releases_are_too_old(void **state)
-{
-    (void)state;
-    assert_true(keep_agent_is_too_old("godwit-edge/0.5.0"));
-    assert_false(keep_agent_is_too_old("godwit-edge/" GODWIT_VERSION));
-    assert_false(keep_agent_is_too_old("godwit-edge/0.10.0"));
-    assert_false(keep_agent_is_too_old(NULL));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,7 +146,6 @@ int main(void)
         cmocka_unit_test(rounding_outward_loses_no_bytes),
         cmocka_unit_test(orders_are_read_only_by_their_device),
         cmocka_unit_test(a_device_s_text_becomes_printable),
-        cmocka_unit_test(only_earlier_releases_are_too_old),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
