@@ -11,7 +11,6 @@
 #include "crypto/digest.h"
 #include "gateway/http/request.h"
 #include "meta/tables/audit/command_audit.h"
-#include "meta/tables/buckets/command_record.h"
 #include "meta/tables/users/meta_user.h"
 #include "policy/store_policy.h"
 #include "store/documents/version_id.h"
@@ -328,11 +327,9 @@ int audit_set(struct request *r, const struct audit_settings *read,
 
     buf_clear(&r->command);
     COMMAND(&r->command, AUDIT_APPEND, .set = true, .settings = *set);
-    if (meta_format(r->store->meta) >= META_FORMAT_REPLACES) {
-        command_audit_digest(read, digest);
-        command_add_more(&r->command, 0,
-                         &(struct command_more){.replaces = digest});
-    }
+    command_audit_digest(read, digest);
+    command_add_more(&r->command, 0,
+                     &(struct command_more){.replaces = digest});
     rc = request_propose_wait(r, NULL, err);
     if (rc == 0) {
         audit_obey(r->store->audit, set);

@@ -27,8 +27,7 @@ void audit_key(struct request *r, const char *operation, const char *bucket,
  * stays in the buffer. @detail has words of the form name=value. */
 void audit_change(struct request *r, const char *operation, const char *detail);
 /* Changes the store's settings from @read to @set, and obeys them at once.
- * Waits. Returns ERR_PRECONDITION if the store no longer has @read, which a
- * cluster before META_FORMAT_REPLACES cannot notice. */
+ * Waits. Returns ERR_PRECONDITION if the store no longer has @read. */
 int audit_set(struct request *r, const struct audit_settings *read,
               const struct audit_settings *set, struct err *err);
 

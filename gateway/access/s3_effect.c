@@ -18,13 +18,11 @@
 #include "store/documents/s3_tags.h"
 #include "store/identity/access.h"
 #include "store/objects/sse.h"
-#include "store/store.h"
 
 #define SSE "x-amz-server-side-encryption"
 #define METADATA "x-amz-meta-"
 /* Conditions take no encryption from the other attrs of such an upload. */
 #define NO_ENCRYPTION S3_ATTRS_DECLARED "no-encryption"
-#define DECLARING_FORMAT 10 /* older servers would keep the attrs for ever */
 
 /* ---- values ----
  * Each is a byte for its key, then its name and its text, both with a NUL. */
@@ -444,11 +442,9 @@ void s3_effect_declare(struct request *r, struct buf *attrs)
     struct buf v = {0};
     struct s3_value value;
 
-    if (meta_format(r->store->meta) >= DECLARING_FORMAT) {
-        add_headed(&v, r);
-        add_asked_encryption(&v, r);
-        s3_attrs_add(attrs, NO_ENCRYPTION, "true");
-    }
+    add_headed(&v, r);
+    add_asked_encryption(&v, r);
+    s3_attrs_add(attrs, NO_ENCRYPTION, "true");
     for (size_t at = 0; s3_values_next(&v, &at, &value);) {
         if (value.key != KEY_METADATA) {
             char *name = mem_printf(S3_ATTRS_DECLARED "%s", value.name);

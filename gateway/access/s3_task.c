@@ -1,7 +1,6 @@
 #include "gateway/access/s3_task.h"
 
 #include "gateway/http/request.h"
-#include "meta/tables/events/command_task.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 #include "store/tasks/author.h"
@@ -79,9 +78,7 @@ bool s3_task_allowed(struct request *r, enum task_kind kind,
 
 bool s3_task_sign(struct request *r, struct buf *value, bool loops)
 {
-    if (meta_format(r->store->meta) >= META_FORMAT_TASKS) {
-        append_caller(r, loops, value);
-    }
+    append_caller(r, loops, value);
     return value->len <= META_CONFIG_MAX ||
            reply_refuse(r, S3_MalformedXML,
                         "the document is too long: at most %d bytes",

@@ -12,7 +12,6 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
 #include "meta/tables/history/meta_timeline.h"
-#include "meta/tables/replication/command_link.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
@@ -235,11 +234,9 @@ void s3_put_bucket_versioning(struct request *r)
  * (gateway/s3/replicas/s3_replica.h). */
 static void reply_site(struct request *r, const struct meta_bucket *bucket)
 {
-    if (meta_format(r->store->meta) >= META_FORMAT_REPLICAS) {
-        reply_header(
-            r, REPLICA_SITE_HEADER, "%llu",
-            (unsigned long long)replica_site(r->store->cluster_id, bucket));
-    }
+    reply_header(
+        r, REPLICA_SITE_HEADER, "%llu",
+        (unsigned long long)replica_site(r->store->cluster_id, bucket));
 }
 
 /* Gets the value of REPLICA_BACKLOG_HEADER, or NULL if none is to be sent. */

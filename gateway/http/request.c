@@ -543,8 +543,7 @@ void request_who(const struct request *r, struct command_actor *out)
         .access_key = r->auth.access_key,
         .address = r->peer,
     };
-    if (r->session != NULL &&
-        meta_format(r->store->meta) >= META_FORMAT_LOCKS) {
+    if (r->session != NULL) {
         out->session = r->session->assumed_by;
     }
 }

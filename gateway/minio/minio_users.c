@@ -14,23 +14,17 @@
 #include "meta/tables/users/meta_group.h"
 #include "store/store.h"
 
-#define FORMAT_DISABLED 7 /* an older program ignores IAM_DISABLED */
 
 /* ---- what both have ---- */
 
-static int read_status(const struct minio_call *c, const char *status,
-                       bool *disabled, struct err *err)
+static int read_status(const char *status, bool *disabled, struct err *err)
 {
     *disabled = strcmp(status, "disabled") == 0;
     if (!*disabled && strcmp(status, "enabled") != 0) {
         return err_set(err, ERR_BAD_INPUT,
                        "status: must be enabled or disabled");
     }
-    return *disabled && meta_format(c->r->store->meta) < FORMAT_DISABLED
-               ? err_set(err, ERR_UNSUPPORTED,
-                         "status: users and groups cannot be disabled until "
-                         "all servers of the cluster are upgraded")
-               : 0;
+    return 0;
 }
 
 static int mark(struct iam_record *record, void *disabled, struct err *err)
@@ -49,7 +43,7 @@ static int set_status(struct minio_call *c, const struct iam_sort *kind,
 {
     char row[META_USER_MAX + 1];
     bool disabled;
-    int rc = read_status(c, request_param_text(c->r, "status"), &disabled, err);
+    int rc = read_status(request_param_text(c->r, "status"), &disabled, err);
 
     if (rc == 0) {
         rc = minio_row(c, kind, name, row, err);
@@ -239,7 +233,7 @@ static int add_any_user(struct minio_call *c, struct err *err)
     int rc = identities_row(&iam_users, "", name, row, err);
 
     if (rc == 0 && status[0] != '\0') {
-        rc = read_status(c, status, &disabled, err);
+        rc = read_status(status, &disabled, err);
     }
     if (rc == 0) {
         rc = user_keys_check(c->r, name, secret, err);

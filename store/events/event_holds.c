@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/events/command_task.h"
@@ -84,15 +83,12 @@ int event_holds_settle(struct store *store, struct meta *part,
     struct meta_event_hold *holds = NULL;
     struct meta_record *configs = NULL;
     size_t hold_count = 0, config_count = 0;
-    int rc = 0;
+    int rc = meta_event_holds(part, target, &holds, &hold_count, err);
 
-    if (meta_format(store->meta) >= META_FORMAT_TASKS) {
-        rc = meta_event_holds(part, target, &holds, &hold_count, err);
-        rc = rc != 0
-                 ? rc
-                 : meta_records(store->meta,
-                                (enum meta_record_kind)META_CONFIG_NOTIFICATION,
-                                &configs, &config_count, err);
+    if (rc == 0) {
+        rc = meta_records(store->meta,
+                          (enum meta_record_kind)META_CONFIG_NOTIFICATION,
+                          &configs, &config_count, err);
     }
     if (rc == 0) {
         rc = settle_all(&s, configs, config_count, holds, hold_count, err);

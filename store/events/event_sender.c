@@ -317,7 +317,6 @@ static int try_later_event(struct lane *l, const struct meta_event *list,
     struct delivery d;
 
     if (later == NULL ||
-        meta_format(l->sender->base.store->meta) < META_FORMAT_REFUSED ||
         send_by_http(l, later, 1, &d, &(struct err){{0}}) != 0) {
         return rc;
     }
@@ -399,9 +398,6 @@ static int set_aside(struct lane *l, uint64_t number, struct err *err)
     char reason[META_EVENT_TROUBLE_MAX + 1];
     int rc;
 
-    if (meta_format(l->sender->base.store->meta) < META_FORMAT_REFUSED) {
-        return ERR_UNAVAILABLE;
-    }
     snprintf(reason, sizeof reason, "%.*s", META_EVENT_TROUBLE_MAX, err->text);
     rc = PROPOSE(l->base.part, NULL, EVENT_SET_ASIDE,
                  .target = bytes_of(l->name), .number = number,

@@ -422,8 +422,7 @@ void access_keep_root(const struct store *store)
     const char *name = access_root_name(store);
 
     if (!atomic_load(&store->access->root_named)) {
-        /* Refused until all servers of the cluster know the command, and when
-         * another server was faster. */
+        /* This is refused if another server was faster. */
         PROPOSE(store->meta, NULL, ROOT_ACCOUNT, .name = bytes_of(name),
                 .time_ms = clock_real_ms());
     }

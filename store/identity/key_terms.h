@@ -36,11 +36,6 @@ struct buf;
 struct err;
 
 #define KEY_ENDLESS_MS ((uint64_t)1 << 53)
-/* The lowest cluster format version that allows an expiry time for root's
- * configured access key, which is the key that comes from the server's
- * configuration. An older server would keep accepting the key after it has
- * expired. */
-#define KEY_CONFIGURED_FORMAT 8
 
 #define KEY_LABEL_MAX 256 /* of a name or description, as in MinIO */
 #define KEY_IMPORT_MARK " came from MinIO: "

@@ -188,14 +188,8 @@ int person_keys_begin(struct store *store, const struct session_claims *c,
                       struct err *err)
 {
     struct record_row p;
-    int rc;
+    int rc = record_row_read(store, c->grant.provider, false, &p, err);
 
-    if (meta_format(store->meta) < PERSON_KEYS_FORMAT) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "this feature is unavailable until all servers of the "
-                       "cluster are upgraded");
-    }
-    rc = record_row_read(store, c->grant.provider, false, &p, err);
     if (rc == 0) {
         rc = begin_at(store, &p, c, err);
     }

@@ -40,10 +40,6 @@ struct session_claims;
 #define PERSON_KEY_ROWS PROVIDER_ROWS "keys:"
 #define PERSON_KEYS_USER "user"
 #define PERSON_KEYS_ENTRY "entry"
-/* The lowest cluster format version in which people may have access keys. An
- * older leader would not check in the LDAP directory whether the owner of a key
- * still has access. */
-#define PERSON_KEYS_FORMAT 8
 
 bool person_keys_is_row(const char *row_name);
 /* Gets the name of the catalogue row that owns the access keys of the person

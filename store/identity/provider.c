@@ -22,15 +22,6 @@
 
 /* ---- settings ---- */
 
-int provider_check_format(const struct store *store, struct err *err)
-{
-    return meta_format(store->meta) >= PROVIDER_FORMAT
-               ? 0
-               : err_set(err, ERR_UNAVAILABLE,
-                         "this feature is unavailable until all servers of the "
-                         "cluster are upgraded");
-}
-
 bool provider_is_name(const char *name)
 {
     size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");

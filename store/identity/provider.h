@@ -35,18 +35,12 @@ struct web_token;
 #define PROVIDER_ROWS "/" IAM_PROVIDER
 #define PROVIDER_DIRECTORY_ROWS PROVIDER_ROWS "directory:"
 
-/* The lowest cluster format version in which identity providers may be
- * configured. Older servers would ignore sign-in rules and sign-outs. */
-#define PROVIDER_FORMAT 7
 #define PROVIDER_NAME_MAX 32
 /* The maximum length in bytes of a client secret or an LDAP password. */
 #define PROVIDER_SECRET_MAX 1024
 
 /* ---- settings ---- */
 
-/* Returns ERR_UNAVAILABLE until all servers support the cluster format version
- * PROVIDER_FORMAT. */
-int provider_check_format(const struct store *store, struct err *err);
 /* Returns true if @name is a valid provider name: 1 to PROVIDER_NAME_MAX
  * lower-case letters, digits and dashes. */
 bool provider_is_name(const char *name);

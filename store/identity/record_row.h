@@ -64,8 +64,7 @@ int record_row_store(struct store *store, const struct record_row *row,
                      uint64_t time_ms, struct err *err);
 /* Appends the command that removes @row and its access keys. As with
  * record_row_command, the command fails if the row has changed since it was
- * read. The command fails with ERR_UNSUPPORTED if the cluster's format version
- * is below 8. */
+ * read. */
 void record_row_removal(const struct record_row *row, struct buf *out);
 /* Returns true if @rc means that the row changed since it was read. The caller
  * should then read it again and retry. */

@@ -11,7 +11,6 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/units.h"
-#include "meta/meta.h"
 #include "meta/tables/keys/meta_retired.h"
 #include "store/identity/issuer.h"
 #include "store/identity/person.h"
@@ -104,12 +103,9 @@ static int read_sign_out(const struct store *store, const char *hash,
     return rc;
 }
 
-static uint64_t clearance_after(const struct store *store,
-                                const struct sign_out *last)
+static uint64_t clearance_after(const struct sign_out *last)
 {
-    return meta_format(store->meta) >= SIGN_OUT_CLEARANCE_FORMAT
-               ? last->time_ms + 1
-               : 0;
+    return last->time_ms + 1;
 }
 
 int sign_out_clearance(const struct store *store, const struct record_row *p,
@@ -122,7 +118,7 @@ int sign_out_clearance(const struct store *store, const struct record_row *p,
     record_row_hash(p->stored.name, login, hash);
     rc = read_sign_out(store, hash, &last, err);
     if (rc == 0) {
-        *out = clearance_after(store, &last);
+        *out = clearance_after(&last);
     }
     return rc;
 }
@@ -246,7 +242,7 @@ static void note_lead(struct store *store, const struct record_row *p,
     struct err err = {{0}};
     int rc;
 
-    if (seen_ms == 0 || meta_format(store->meta) < SIGN_OUT_PERSON_FORMAT) {
+    if (seen_ms == 0) {
         return;
     }
     rc = find_lead(store, p, now_ms / DAY_MS, &known_ms, &err);
@@ -287,7 +283,7 @@ int sign_out_check_token(struct store *store, const struct record_row *p,
     note_lead(store, p, issued_ms);
     record_row_hash(p->stored.name, t->subject, hash);
     rc = read_sign_out(store, hash, &last, err);
-    t->clearance = clearance_after(store, &last);
+    t->clearance = clearance_after(&last);
     if (rc != 0 || last.time_ms == 0) {
         return rc;
     }

@@ -14,7 +14,7 @@
  * *clearance*, which is one more than the time of the sign-out that its sign-in
  * has seen. Each sign-out of a person has a greater time than the last, and
  * ends the sessions whose clearance does not exceed it. A session from before
- * SIGN_OUT_CLEARANCE_FORMAT has none, and its own time counts instead.
+ * release 0.8.0 has none, and its own time counts instead.
  *
  * A token is dated by the provider's clock, so that row also records the most
  * by which that clock can have been ahead, which is called its *lead*. Rows of
@@ -48,8 +48,6 @@ struct web_token;
 
 #define SIGN_OUT_ROWS PROVIDER_ROWS "ended:"
 #define SIGN_OUT_PERSON_ROWS PROVIDER_ROWS "signed-out:"
-#define SIGN_OUT_PERSON_FORMAT 12    /* older servers would ignore such a row */
-#define SIGN_OUT_CLEARANCE_FORMAT 14 /* they would refuse such a session */
 
 /* Appends to @out the catalogue command that ends the session @s, by adding the
  * session to a row that lists ended sessions. The function first reads that

@@ -67,9 +67,7 @@ int grantees_follow(struct store *store, const char *from, const char *to,
                     struct err *err)
 {
     bool named = false;
-    int rc = meta_format(store->meta) >= META_FORMAT_TASKS
-                 ? is_named(store, from, &named, err)
-                 : 0;
+    int rc = is_named(store, from, &named, err);
 
     if (rc == 0 && named) { /* a list cannot hold a name with a comma */
         rc = PROPOSE(

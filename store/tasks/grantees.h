@@ -19,8 +19,7 @@ struct store;
 bool grantees_cover(const char *list, const struct access_user *user);
 bool grantees_cover_account(const char *list, const char *account);
 
-/* Gives the grants of the name @from to @to. If @to is NULL, they end. It does
- * nothing until all servers are upgraded. */
+/* Gives the grants of the name @from to @to. If @to is NULL, they end. */
 int grantees_follow(struct store *store, const char *from, const char *to,
                     struct err *err);
 

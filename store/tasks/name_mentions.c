@@ -61,7 +61,6 @@ static bool rewrite(const struct follow *f, const void *p, size_t len,
     return changed;
 }
 
-/* A cluster that is not upgraded yet cannot compare before it replaces. */
 static int replace_policy(const struct mention_editor *e,
                           const struct meta_bucket *b, const struct buf *text,
                           struct err *err)
@@ -77,13 +76,8 @@ static int replace_policy(const struct mention_editor *e,
             "and would exceed %d bytes if it were changed; edit it first",
             b->name, IAM_RESOURCE_BYTES_MAX);
     }
-    if (meta_format(e->store->meta) < META_FORMAT_ACCOUNTS) {
-        COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(b->name),
-                .kind = META_CONFIG_POLICY, .value = bytes_of_buf(text));
-    } else {
-        command_bucket_record(&command, b->name, META_RECORD_POLICY, &read,
-                              text, "policy/principal", e->time_ms);
-    }
+    command_bucket_record(&command, b->name, META_RECORD_POLICY, &read, text,
+                          "policy/principal", e->time_ms);
     return e->propose(e, &command, err);
 }
 
@@ -105,10 +99,8 @@ static int follow_once(struct follow *f, const struct meta_bucket *b,
         iam_rename_in_openers(rules->value, rules->len, &f->name, &text)) {
         COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(b->name),
                 .kind = META_CONFIG_STORE_POLICY, .value = bytes_of_buf(&text));
-        if (meta_format(e->store->meta) >= META_FORMAT_REPLACES) {
-            command_config_replaces(&command,
-                                    bytes_at(rules->value, rules->len));
-        }
+        command_config_replaces(&command,
+                                bytes_at(rules->value, rules->len));
         rc = e->propose(e, &command, err);
         bucket_rules_forget(e->store, b->name);
     }

@@ -21,8 +21,6 @@ struct store;
 struct store_policy;
 struct task;
 
-#define RESIDENCY_FORMAT_STRICT 11
-
 /* Returns ERR_DENIED, with a warning, if any policy has zones for the catalogue
  * or its keys. */
 int residency_warn_of_copy(struct store *store, struct err *err);

@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/meta_record.h"
-#include "meta/tables/events/command_task.h"
 #include "meta/tables/events/meta_event.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/meta_link.h"
@@ -348,9 +347,8 @@ static bool keeps_target(const struct question *q, const char *target)
     struct meta_bucket row = {0};
     const struct meta_config *c = &row.config[META_CONFIG_NOTIFICATION];
     bool keeps =
-        meta_format(q->store->meta) < META_FORMAT_TASKS ||
-        (meta_bucket_local(q->store->meta, q->task->bucket, &row, NULL) == 0 &&
-         event_rules_name(c->value, c->len, target));
+        meta_bucket_local(q->store->meta, q->task->bucket, &row, NULL) == 0 &&
+        event_rules_name(c->value, c->len, target);
 
     meta_bucket_free(&row);
     return keeps;

@@ -17,8 +17,6 @@ struct err;
 struct json_writer;
 struct store;
 
-#define STANDING_FORMAT 10 /* of the first program that heeds it */
-
 /* The catalogue stores the last two as the evidence of that doubt. */
 enum standing {
     STANDING_LIVE,

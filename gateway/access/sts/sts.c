@@ -337,10 +337,7 @@ static void end_session(struct request *r)
                     "EndSession must be signed with temporary credentials");
         return;
     }
-    rc = provider_check_format(r->store, &err);
-    if (rc == 0) {
-        rc = propose_end(r, &err);
-    }
+    rc = propose_end(r, &err);
     if (rc == ERR_BUSY) {
         reply_error(r, S3_SlowDown, "%s", err.text);
     } else if (request_ok(r, rc, &err)) {

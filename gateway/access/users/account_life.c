@@ -14,25 +14,11 @@
 #include "store/identity/accounts.h"
 #include "store/store.h"
 
-static bool knows_kinds(const struct request *r)
-{
-    return meta_format(r->store->meta) >= META_FORMAT_ACCOUNTS;
-}
-
-static int refuse_kind(struct err *err)
-{
-    return err_set(
-        err, ERR_PRECONDITION,
-        "upgrade all servers of the cluster first: older servers let "
-        "the policy of any account grant access to other accounts");
-}
-
 int account_life_set_kind(struct request *r, const char *name,
                           enum meta_account_kind kind, struct err *err)
 {
     struct meta_account terms;
-    int rc =
-        knows_kinds(r) ? meta_barrier(r->store->meta, err) : refuse_kind(err);
+    int rc = meta_barrier(r->store->meta, err);
 
     if (rc == 0) {
         rc = accounts_read(r->store, name, &terms, err);
@@ -73,11 +59,7 @@ int account_life_create(struct request *r, const char *name,
                         enum meta_account_kind kind, const char *policy,
                         bool unique, struct err *err)
 {
-    bool with_kind = knows_kinds(r);
-    int rc = with_kind ? claim_name(r, name, kind, err)
-             : kind == META_ACCOUNT_TENANT && policy[0] != '\0'
-                 ? refuse_kind(err)
-                 : 0;
+    int rc = claim_name(r, name, kind, err);
 
     if (rc == 0) {
         COMMAND(&r->command, USER_PUT, .name = bytes_of(name),
@@ -87,8 +69,7 @@ int account_life_create(struct request *r, const char *name,
                     : identities_propose(r, err);
     }
     /* A request that lost the race for the name may have claimed it last. */
-    return rc == 0 && with_kind ? account_life_set_kind(r, name, kind, err)
-                                : rc;
+    return rc == 0 ? account_life_set_kind(r, name, kind, err) : rc;
 }
 
 /* Its managed policies go with an account, as its groups do. */
@@ -132,7 +113,7 @@ static int retire_account(struct request *r, const char *account,
     const struct meta_account unknown = {.epoch = 0};
     int rc = empty_account(r, account, err);
 
-    if (rc == 0 && knows_kinds(r)) {
+    if (rc == 0) {
         COMMAND(&r->command, ACCOUNT_TERMS, .name = bytes_of(account),
                 .kind = unknown.kind, .epoch = unknown.epoch,
                 .mode = COMMAND_ACCOUNT_KEEP);

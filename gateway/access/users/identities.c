@@ -32,22 +32,10 @@ int identities_propose(struct request *r, struct err *err)
     return rc;
 }
 
-/* Release 0.1.0 does not know the option that compares names without case.
- * While one of its servers is in the cluster, only equal names are refused. */
 int identities_propose_name(struct request *r, struct err *err)
 {
-    struct buf plain = {0};
-    int rc;
-
-    buf_append(&plain, r->command.data, r->command.len);
     command_add_more(&r->command, 0, &(struct command_more){.alone = true});
-    rc = identities_propose(r, err);
-    if (rc == ERR_UNSUPPORTED) {
-        buf_append(&r->command, plain.data, plain.len);
-        rc = identities_propose(r, err);
-    }
-    buf_free(&plain);
-    return rc;
+    return identities_propose(r, err);
 }
 
 /* ---- records ---- */

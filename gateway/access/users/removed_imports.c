@@ -5,7 +5,6 @@
 
 #include "base/mem.h"
 #include "gateway/http/request.h"
-#include "meta/meta.h"
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_user.h"
@@ -32,9 +31,6 @@ static int write_fact(struct request *r, const struct revocation_name *name,
     struct site_items facts = {.count = 0};
     int rc;
 
-    if (meta_format(r->store->meta) < META_FORMAT_REVOCATIONS) {
-        return 0;
-    }
     revocation_make(name->text, stamp, false, &facts);
     rc = meta_site_merge_facts(r->store->meta, &facts, err);
     site_items_free(&facts);

@@ -251,11 +251,6 @@ int user_keys_get_any(struct request *r, const char *access_key,
     if (rc != ERR_NOT_FOUND || !access_is_configured(r->store, access_key)) {
         return rc;
     }
-    if (meta_format(r->store->meta) < KEY_CONFIGURED_FORMAT) {
-        return err_set(
-            err, ERR_UNSUPPORTED,
-            "upgrade all servers of the cluster before using this feature");
-    }
     if (strlen(access_key) < META_ACCESS_KEY_MIN) {
         return err_set(
             err, ERR_BAD_INPUT,

@@ -3,9 +3,8 @@
  * These functions send no reply, and the caller must have authorized the
  * request. They return ERR_DENIED for what no policy can allow: only root
  * manages root's keys, only a person creates its keys (own_keys.h), and a key
- * that expires cannot give its own user a key that lasts longer. Terms need the
- * cluster's format 7, or else they return ERR_UNSUPPORTED. A @user is a row of
- * the catalogue, or META_ROOT_USER.
+ * that expires cannot give its own user a key that lasts longer. A @user is a
+ * row of the catalogue, or META_ROOT_USER.
  *
  * Threads: as request.h; on a worker.
  */

@@ -570,11 +570,6 @@ static int dry_run(struct request *r, const struct meta_bucket *bucket,
     return report_json(&p, policy, err);
 }
 
-static bool can_keep_link(const struct request *r)
-{
-    return meta_format(r->store->meta) >= META_FORMAT_LOCKS;
-}
-
 static int propose(struct request *r, const char *bucket, const void *value,
                    size_t len, struct err *err)
 {
@@ -586,10 +581,8 @@ static int propose(struct request *r, const char *bucket, const void *value,
     }
     COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
             .kind = META_CONFIG_STORE_POLICY, .value = bytes_at(value, len));
-    if (can_keep_link(r)) {
-        command_add_more(&r->command, 0,
-                         &(struct command_more){.keeps_link = true});
-    }
+    command_add_more(&r->command, 0,
+                     &(struct command_more){.keeps_link = true});
     rc = request_propose_wait(r, &p, err);
     bucket_rules_forget(r->store, bucket);
     if (rc == 0) {
@@ -609,59 +602,15 @@ static int propose(struct request *r, const char *bucket, const void *value,
                             : rc;
 }
 
-/* Older servers would refuse a policy without rules when they apply the log. */
-#define FORMAT_NO_RULES 9
-
-static int judge_format(struct request *r, const struct store_policy *policy)
-{
-    if (policy->strict &&
-        meta_format(r->store->meta) < RESIDENCY_FORMAT_STRICT) {
-        return admin_refuse(r, S3_PreconditionFailed,
-                            "residency.strict: upgrade all servers first");
-    }
-    return policy->count > 0 || meta_format(r->store->meta) >= FORMAT_NO_RULES
-               ? 0
-               : admin_refuse(r, S3_PreconditionFailed,
-                              "rules: upgrade all servers before applying a "
-                              "policy without rules");
-}
-
-/* Until all servers are upgraded, a policy that turns Object Lock on by itself
- * also stops the bucket's replication. S3's own setting does not. */
-static int lock_if_replicated(struct request *r, const struct meta_bucket *b,
-                              const struct store_policy *policy,
-                              struct err *err)
-{
-    static const uint8_t no_default[META_LOCK_CONFIG];
-    bool will_be_refused = policy->realm != 0; /* residency forbids a link */
-    int rc;
-
-    if (!store_policy_locks(policy) || will_be_refused ||
-        b->config[META_CONFIG_REPLICATION].len == 0 ||
-        b->config[META_CONFIG_OBJECT_LOCK].len > 0) {
-        return 0;
-    }
-    rc = request_configure(r, b->name, META_CONFIG_OBJECT_LOCK,
-                           bytes_at(no_default, sizeof no_default), err);
-    buf_clear(&r->command);
-    return rc;
-}
-
 static int put(struct request *r, const struct meta_bucket *bucket,
                const struct store_policy *policy, struct err *err)
 {
-    int rc = judge_format(r, policy);
+    int rc;
 
-    if (rc != 0) {
-        return rc;
-    }
     if (!is_inside(r, policy)) {
         return ADMIN_REPLIED;
     }
     rc = meet_needs(r, bucket, policy, err);
-    if (rc == 0 && !can_keep_link(r)) {
-        rc = lock_if_replicated(r, bucket, policy, err);
-    }
     if (rc != 0) {
         return rc;
     }
@@ -700,7 +649,7 @@ static int judge_new(struct request *r, const struct meta_bucket *b,
                      const struct store_policy *policy, struct err *err)
 {
     const struct store_rule *weakened = store_policy_weakens(old, policy);
-    int rc = is_inside(r, policy) ? judge_format(r, policy) : ADMIN_REPLIED;
+    int rc = is_inside(r, policy) ? 0 : ADMIN_REPLIED;
 
     if (rc == 0 && weakened != NULL) {
         r->rule = AUDIT_BY_LOCK;

@@ -11,7 +11,6 @@
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "meta/tables/objects/command_object.h"
-#include "meta/tables/replication/command_link.h"
 #include "store/jobs/key_slice.h"
 #include "store/jobs/policy_walk.h"
 #include "store/store.h"
@@ -83,7 +82,7 @@ static void propose_retention(struct scan *s, const struct meta_list_entry *e,
         .version = e->version,
         .lock = META_LOCK_GOVERNANCE,
         .retain_ms = until_ms,
-        .ordered = meta_format(r->store->meta) >= META_FORMAT_ORDER};
+        .ordered = true};
     struct command_actor who;
     struct change *c;
 

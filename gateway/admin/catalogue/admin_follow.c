@@ -8,7 +8,6 @@
 #include "gateway/admin/admin.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
-#include "meta/format.h"
 #include "meta/tables/history/command_follow.h"
 #include "meta/tables/history/meta_follow.h"
 #include "store/follow/follower.h"
@@ -78,15 +77,6 @@ int admin_follow(struct request *r, struct err *err)
     return rc;
 }
 
-/* False: a reply was made. */
-static bool is_possible(struct request *r)
-{
-    return meta_format(r->store->meta) >=
-               format_of_command(COMMAND_FOLLOW_SET) ||
-           reply_refuse(r, S3_PreconditionFailed,
-                        "all servers of the cluster must be upgraded first");
-}
-
 static int propose(struct request *r, const char *not_found, struct err *err)
 {
     int rc = request_propose_wait(r, NULL, err);
@@ -117,9 +107,6 @@ int admin_follow_set(struct request *r, struct err *err)
     struct follower_trial trial = {.is_shared = false};
     int rc;
 
-    if (!is_possible(r)) {
-        return ADMIN_REPLIED;
-    }
     if (remote == NULL || path == NULL) {
         return err_set(err, ERR_BAD_INPUT, "remote and path are required");
     }
@@ -158,9 +145,6 @@ int admin_follow_set(struct request *r, struct err *err)
 
 int admin_follow_stop(struct request *r, struct err *err)
 {
-    if (!is_possible(r)) {
-        return ADMIN_REPLIED;
-    }
     COMMAND(&r->command, FOLLOW_STOP, .time_ms = r->time_ms);
     return propose(r, "the catalogue is not being followed", err);
 }

@@ -17,16 +17,6 @@
 #include "store/witness/standing.h"
 #include "store/witness/witness.h"
 
-/* A drill's catalogue may name old servers that never join it, so only the
- * members count. */
-static bool may_have_old_members(struct meta *meta)
-{
-    struct meta_member members[META_MEMBERS_MAX];
-
-    return meta_format(meta) < STANDING_FORMAT &&
-           meta_members(meta, members) > 1;
-}
-
 /* A drill is recorded first and ended last, so that no failure in between makes
  * the store live. */
 static int resume(struct request *r, enum standing was, enum standing will,
@@ -71,11 +61,6 @@ int admin_catalogue_resume(struct request *r, struct err *err)
 
     if (drill && live) {
         return err_set(err, ERR_BAD_INPUT, "drill: cannot be used with live");
-    }
-    if (drill && may_have_old_members(store->meta)) {
-        return admin_refuse(r, S3_PreconditionFailed,
-                            "drill: all servers of the cluster must be "
-                            "upgraded first");
     }
     if (witness_refuses_changes(store->witness)) {
         return admin_refuse(

@@ -338,8 +338,6 @@ static void survival_json(struct json_writer *w, const char *name,
     buf_free(&says);
 }
 
-/* This is an action of its own and not a dry run of "drain": an older server
- * would ignore a parameter that it does not know, and drain. */
 static int forecast(struct request *r, uint32_t server, uint16_t drive,
                     struct err *err)
 {

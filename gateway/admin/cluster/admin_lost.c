@@ -7,8 +7,7 @@
  *
  * A call looks for a few seconds and gives where the next goes on: "next" holds
  * its key and version, to be sent as &key= and &version=; null at the end.
- * Among the uploads, that version is UPLOAD_CURSOR and the upload's id, which
- * clients of earlier releases pass on unchanged.
+ * Among the uploads, that version is UPLOAD_CURSOR and the upload's id.
  */
 
 #include <stdlib.h>

@@ -505,11 +505,7 @@ static int take_place(struct request *r, struct meta_erase *e, struct err *err)
     int rc;
 
     if (e->selector == META_ERASE_VERSION) {
-        return erase_reveals(e) || meta_keeps_ledger(r->store->meta)
-                   ? 0
-                   : err_set(err, ERR_BAD_INPUT,
-                             META_ERASE_HIDE_OLDER
-                             ": upgrade all servers first");
+        return 0;
     }
     rc = erase_walk(
         &(struct erase_walk){

@@ -239,10 +239,6 @@ static int sign_out(struct request *r, struct err *err)
         return err_set(err, ERR_BAD_INPUT,
                        "provider and sign_out must not be empty");
     }
-    if (meta_format(r->store->meta) < SIGN_OUT_PERSON_FORMAT) {
-        return err_set(err, ERR_PRECONDITION,
-                       "sign_out: upgrade all servers first");
-    }
     rc = provider_find(r->store, which, &p, err);
     if (rc == 0) {
         rc = sign_out_of(r, &p, user, err);
@@ -255,13 +251,14 @@ static int sign_out(struct request *r, struct err *err)
 int admin_provider_put(struct request *r, struct err *err)
 {
     const char *which = request_param(r, "provider");
-    int rc = provider_check_format(r->store, err);
+    int rc;
 
-    if (rc == 0 && json_at(r->body, "sign_out") != NULL) {
+    if (json_at(r->body, "sign_out") != NULL) {
         rc = sign_out(r, err);
-    } else if (rc == 0) {
-        rc =
-            which != NULL ? change(r, which, apply_settings, err) : add(r, err);
+    } else if (which != NULL) {
+        rc = change(r, which, apply_settings, err);
+    } else {
+        rc = add(r, err);
     }
     return show_error(r, rc, err);
 }
@@ -273,7 +270,6 @@ int admin_provider_map(struct request *r, struct err *err)
         {"provider", &which}, {"match", NULL}, {"policies", NULL}, {0}};
     int rc = admin_read_body(r, members, err);
 
-    rc = rc == 0 ? provider_check_format(r->store, err) : rc;
     rc = rc == 0 ? change(r, which, apply_rule, err) : rc;
     return show_error(r, rc, err);
 }

@@ -117,9 +117,7 @@ static bool write_tags(struct request *r, const struct s3_tags *t,
     COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(r->bucket),
             .kind = META_CONFIG_TAGGING, .value = bytes_of_buf(&value));
     buf_free(&value);
-    if (meta_format(r->store->meta) >= META_FORMAT_REPLACES) {
-        command_config_replaces(&r->command, bytes_of_buf(read));
-    }
+    command_config_replaces(&r->command, bytes_of_buf(read));
     rc = request_propose_wait(r, NULL, &err);
     if (rc != ERR_PRECONDITION && request_ok(r, rc, &err)) {
         site_record_setting(r->store, r->bucket, META_CONFIG_TAGGING);

@@ -111,7 +111,7 @@ static bool is_page(void *arg)
 
 /* ---- where it goes on ---- */
 
-/* Markers are named only if there are some, as older servers know none. */
+/* Markers are named only if there are some. */
 static void put_next(struct json_writer *w, const struct policy_place *p)
 {
     char *text = mem_printf(

@@ -24,7 +24,6 @@
 #include "gateway/s3/s3_more.h"
 #include "meta/propose_lock.h"
 #include "meta/tables/objects/command_object.h"
-#include "meta/tables/replication/command_link.h"
 #include "policy/store_policy.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tree.h"
@@ -287,7 +286,7 @@ static void set(struct request *r, enum command_type type,
         (type == COMMAND_OBJECT_RETAIN && !respects_rules(r, more))) {
         return;
     }
-    more->ordered = meta_format(r->store->meta) >= META_FORMAT_ORDER;
+    more->ordered = true;
     timekeeper_tell_soon(r->store);
     command_object_set(&r->command, type, r->bucket, r->key, more, r->time_ms);
     rc = request_propose_wait(r, NULL, &err);

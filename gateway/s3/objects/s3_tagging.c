@@ -9,10 +9,8 @@
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
 #include "meta/tables/objects/command_object.h"
-#include "meta/tables/replication/command_link.h"
 #include "store/documents/s3_tags.h"
 #include "store/documents/s3_xml.h"
-#include "store/store.h"
 
 /* Let the version have these tags; replies on failure. */
 static bool set_tags(struct request *r, uint64_t which, const struct buf *tags)
@@ -20,7 +18,7 @@ static bool set_tags(struct request *r, uint64_t which, const struct buf *tags)
     struct command_more more = {
         .version = which,
         .tags = bytes_of_buf(tags),
-        .ordered = meta_format(r->store->meta) >= META_FORMAT_ORDER};
+        .ordered = true};
     struct err err = {{0}};
     int rc;
 

@@ -18,9 +18,6 @@
 #include "store/objects/sse.h"
 #include "store/store.h"
 
-/* An older server could not complete an upload with a hidden part. */
-#define META_FORMAT_HIDDEN_PARTS 14
-
 /* Sets *@out to the part @number, or to NULL if the upload lacks it. */
 static int read_part(struct request *r, const uint8_t id[META_UPLOAD_ID],
                      uint32_t number, bool with_content, struct meta_part **out,
@@ -97,8 +94,7 @@ bool hidden_part_prepare(struct request *r, const struct store_get *source,
     struct err err = {{0}};
     uint64_t number;
 
-    if (*sse != NULL || !envelope_is_refused_now(r, &plain) ||
-        meta_format(r->store->meta) < META_FORMAT_HIDDEN_PARTS) {
+    if (*sse != NULL || !envelope_is_refused_now(r, &plain)) {
         return true;
     }
     if (!request_upload_id(r, id) ||

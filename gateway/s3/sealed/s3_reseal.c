@@ -80,9 +80,7 @@ static bool judge_bucket(struct request *r)
     int rc = meta_record_get(r->store->meta, r->bucket, META_RECORD_MOVE, &move,
                              &err);
     const char *why =
-        meta_format(r->store->meta) < META_FORMAT_RESEAL
-            ? "objects can be resealed only when all servers have been upgraded"
-        : r->target->links != NULL
+        r->target->links != NULL
             ? "the bucket is linked, and a link cannot carry a reseal to its "
               "replicas: remove the link first"
         : move.len > 0 ? "the bucket is being moved in: end the move first"

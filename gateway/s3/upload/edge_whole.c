@@ -18,7 +18,6 @@
 #include "gateway/s3/sealed/edge_open.h"
 #include "gateway/s3/sealed/edge_seal_mode.h"
 #include "gateway/s3/upload/s3_upload.h"
-#include "meta/format.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/version_order.h"
 #include "meta/tables/usage/meta_limit.h"
@@ -335,9 +334,6 @@ static int name_it(struct request *r, struct edge_whole *w,
 {
     const struct meta_upload *u = w->upload;
     struct buf attrs = {0};
-    /* A limit must not count the parts and the object together. */
-    bool at_once =
-        meta_format(r->store->meta) >= format_of_command(COMMAND_LIMIT_SET);
     int rc;
 
     s3_attrs_begin(&attrs);
@@ -353,10 +349,9 @@ static int name_it(struct request *r, struct edge_whole *w,
             .content = command_content(&m->content), .etag = bytes_of(m->etag),
             .attrs = bytes_of_buf(&attrs), .time_ms = r->date_ms);
     command_add_more(&r->command, 0, w->more);
-    if (at_once) {
-        command_add_more(&r->command, 0,
-                         &(struct command_more){.upload = u->id});
-    }
+    /* A limit must not count the parts and the object together. */
+    command_add_more(&r->command, 0,
+                     &(struct command_more){.upload = u->id});
     version_order_add_option(&r->command, meta_format(r->store->meta));
     rc = same_target_wait(r, err);
     if (rc == 0) {
@@ -367,10 +362,6 @@ static int name_it(struct request *r, struct edge_whole *w,
     if (rc == 0) {
         memcpy(w->etag, m->etag, sizeof w->etag);
         memcpy(w->check, m->value, sizeof w->check);
-    }
-    if (rc == 0 && !at_once) {
-        /* If this fails the upload is one that was abandoned. */
-        (void)request_abort_upload(r, r->key, u->id, NULL);
     }
     return rc;
 }

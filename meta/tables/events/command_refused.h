@@ -14,7 +14,6 @@
 
 #include "meta/command/command.h"
 
-#define META_FORMAT_REFUSED 9
 /* For each target and partition, so that one command can change them all. */
 #define META_REFUSED_MAX 10000
 /* Operators name an event by its partition and its number. */

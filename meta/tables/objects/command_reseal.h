@@ -21,8 +21,6 @@
 
 #include "meta/tables/objects/command_object.h"
 
-#define META_FORMAT_RESEAL 9 /* of the program */
-
 /* The version as the proposer has read it. */
 struct command_resealed {
     uint64_t version; /* its name (version_name.h) */
