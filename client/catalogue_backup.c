@@ -1,7 +1,6 @@
 #include "client/catalogue_backup.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/mem.h"
@@ -42,32 +41,19 @@ int catalogue_backup_fetch(struct s3_client *c, s3_sink_fn *sink, void *arg,
         return rc;
     }
     given = http_response_header(&r, "x-godwit-backup");
-    *mark = given != NULL ? mem_strdup(given) : NULL;
-    http_response_free(&r);
-    return 0;
-}
-
-/* Behind a load balancer, the confirmation may reach a server of an earlier
- * release, which ignores the parameter and sends another backup. */
-static int on_confirmed(void *arg, const struct http_response *r, const void *p,
-                        size_t len, struct err *err)
-{
-    const char *type = http_response_header(r, "content-type");
-
-    (void)arg;
-    (void)p;
-    (void)len;
-    if (type != NULL && strcmp(type, "application/octet-stream") == 0) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "a server of an earlier release has answered");
+    if (given != NULL) {
+        *mark = mem_strdup(given);
+    } else {
+        rc = err_set(err, ERR_CORRUPT, "the answer lacks x-godwit-backup");
     }
-    return 0;
+    http_response_free(&r);
+    return rc;
 }
 
 int catalogue_backup_confirm(struct s3_client *c, const char *mark,
                              struct err *err)
 {
-    struct s3_call k = {.method = "GET", .path = ROUTE, .sink = on_confirmed};
+    struct s3_call k = {.method = "GET", .path = ROUTE};
 
     s3_query(&k, "confirm", mark);
     return s3_call_plain(c, &k, err);

@@ -11,8 +11,7 @@
 #include "client/s3_client.h"
 
 /* Streams a new backup to @sink, without retries. Gives *@mark, which names the
- * backup and which the caller frees. It is NULL if the server is of a release
- * that counts every backup which it has sent. */
+ * backup and which the caller frees. */
 int catalogue_backup_fetch(struct s3_client *c, s3_sink_fn *sink, void *arg,
                            char **mark, struct err *err);
 /* Tells the store that the backup with this @mark is safely kept. */

@@ -266,7 +266,7 @@ export async function dryRun(name, query, counts, body) {
   do {
     const part = await admin("POST", name, { ...query, "dry-run": "", slice: SLICE_VERSIONS,
       ...all && { "slice-after": all.slice_next } }, { body });
-    if (all && "slice_next" in part) { // an older server counts the whole bucket
+    if (all) {
       for (const member of counts) part[member] = (part[member] ?? 0) + (all[member] ?? 0);
       part.notices = [...new Set([...all.notices ?? [], ...part.notices ?? []])];
       part.names &&= [...all.names, ...part.names].slice(0, query.names);

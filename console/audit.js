@@ -41,7 +41,6 @@ async function verify(tell, signal) {
     page = await get({ verify: signed, rotated: "", resume: page?.resume });
     tell(`${count(page.checked ?? 0)} of ${count(signed ?? 0)} entries…`);
   } while (page.resume);
-  if (!page.verdict) throw new Error("Upgrade all servers, or use godwit audit verify.");
   return page;
 }
 

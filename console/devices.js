@@ -116,9 +116,9 @@ async function one(name, signal) {
   const r = d.report ?? {};
   const rules = d.settings.policy;
   const { hours } = policyOf(d);
-  // Recordings outlast their rule. An older server does not know the route.
+  // Recordings outlast their rule.
   const keeps = rules && (rules.keeps ||
-    (await adminMaybe("AdminKept", "devices/kept", { name }, signal).catch(() => null))?.rules.length > 0);
+    (await adminMaybe("AdminKept", "devices/kept", { name }, signal))?.rules.length > 0);
   const recipients = Array.isArray(r.recipients) ? r.recipients.map(String) : d.settings.recipients;
 
   return { title: name, content: [

@@ -84,11 +84,11 @@ async function begin(bucket) {
 
 async function leftBy(id, query) {
   const reply = await send("GET", "/-/erasures", { query: { id, ...query } });
-  return (await reply.json()).report?.split("\n").filter(Boolean);
+  return (await reply.json()).report.split("\n").filter(Boolean);
 }
 
 async function showLeft(id) {
-  const lines = await leftBy(id, { left: "all", replicas: "" }) ?? ["Upgrade this server first."];
+  const lines = await leftBy(id, { left: "all", replicas: "" });
   await ask({ title: `What erasure ${id} has left`, body: lines.length > 0
     ? lines.map((line) => para(line)) : hint("Nothing is known beyond what its state says.") });
 }

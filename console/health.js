@@ -51,11 +51,6 @@ function noticeOf(alike) {
  * @param {any} s the status
  */
 export function notices(s) {
-  // A load balancer may pass the request to a server that is not upgraded yet.
-  if (!s.findings) {
-    return [{ level: "warn", title: "The cluster is being upgraded.",
-      advice: "A server of an earlier release has answered.", todo: "Run `godwit status`." }];
-  }
   const groups = new Map();
   for (const f of s.findings) {
     groups.set(f.title + f.todo, [...groups.get(f.title + f.todo) ?? [], f]);

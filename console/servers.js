@@ -20,15 +20,13 @@ const post = ({ kind, id }, action, more) =>
 
 // ---- what the cluster survives ----
 
-/** @param {{ drives: number, lost: number, says?: string }} f */
-const survives = ({ drives, lost, says = "This is unknown until all servers are upgraded." }) =>
+/** @param {{ drives: number, lost: number, says: string }} f */
+const survives = ({ drives, lost, says }) =>
   drives > 0 ? says : h("b", { class: lost > 0 ? "wrong" : "warn" }, says);
 
-/** @param {number[] | undefined} needed @param {number} id */
-const quorum = (needed, id) => needed === undefined
-  ? " Whether a quorum remains is unknown until all servers are upgraded."
-  : needed.includes(id) &&
-    h("b", { class: "wrong" }, " The cluster loses its quorum and cannot serve requests.");
+/** @param {number[]} needed @param {number} id */
+const quorum = (needed, id) => needed.includes(id) &&
+  h("b", { class: "wrong" }, " The cluster loses its quorum and cannot serve requests.");
 
 /** @param {Part} part @param {boolean} isDown */
 async function forecast(part, isDown) {
@@ -39,7 +37,7 @@ async function forecast(part, isDown) {
 
   return facts([["Now", survives(f.now)],
     !isDown && [isServer ? "If it stops" : "If it fails", [survives(f.stopped),
-      isServer && quorum(s.survives?.quorum_needs, part.id)]],
+      isServer && quorum(s.survives.quorum_needs, part.id)]],
     [isDown ? "After rebuilding" : "After draining", [f.homeless > 0 ? [h("b", { class: "warn" },
       "The other drives cannot take all of its shards. Add a drive or a server first. "),
     isDown && survives(f.moved)] : survives(f.moved),

@@ -2675,7 +2675,7 @@ components:
               zone: {type: string}
               roles: {type: string}
               state: {enum: [in, draining, removed]}
-              catalogue: {enum: [votes, stands by, is added, is let in, none], description: "Its role in Raft. Older releases say `is let in` for `is added`."}
+              catalogue: {enum: [votes, stands by, is added, none], description: Its role in Raft}
               version: {type: string, description: "Of its program; empty until it has answered."}
               format: {type: integer, description: "What it can read. What is new is used once all servers have it."}
               heard: {type: boolean, description: "Has it answered in the last 5 seconds?"}

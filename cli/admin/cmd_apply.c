@@ -267,12 +267,8 @@ static int retain_versions(struct declaration *d, const struct buf *next,
                          STRINGS("bucket", d->name, "retain", "", "slice",
                                  RETAIN_SLICE, "slice-after", after),
                          next, &slice, err);
-        after = json_text_or(slice.root, "slice_next", NULL);
-        if (rc == 0 && after == NULL) { /* behind a load balancer */
-            rc = err_set(err, ERR_UNSUPPORTED,
-                         "upgrade all servers before you lower a minimum");
-        }
-    } while (rc == 0 && after != NULL && after[0] != '\0');
+        after = rc == 0 ? answer_text(slice.root, "slice_next") : "";
+    } while (after[0] != '\0');
     answer_free(&slice);
     return rc;
 }

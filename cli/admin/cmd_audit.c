@@ -316,16 +316,11 @@ static int list(const struct options *o, struct err *err)
 static int sign_log(const struct options *o, uint64_t *number, struct err *err)
 {
     struct answer a = {0};
-    const char *member = "signed";
     int rc = cli_ask(&o->common, "GET", PATH, STRINGS("state", "", "sign", ""),
                      &a, err);
 
-    if (rc == 0 && json_at(a.root, member) == NULL) { /* an older server */
-        member = "checkpoint";
-        rc = cli_ask(&o->common, "POST", PATH, STRINGS(member, ""), &a, err);
-    }
     if (rc == 0) {
-        *number = answer_u64(a.root, member);
+        *number = answer_u64(a.root, "signed");
     }
     answer_free(&a);
     return rc;

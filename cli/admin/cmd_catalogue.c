@@ -221,7 +221,7 @@ static int ask_backup(const struct options *o, struct meta_backup_info *info,
         rc = keep_backup(o, &part, &mark, info, err);
         close(part.fd);
     }
-    if (rc == 0 && mark != NULL) {
+    if (rc == 0) {
         confirm_backup(o, mark);
     }
     free(mark);
@@ -708,27 +708,13 @@ static int explain_resume(const struct options *o, struct err *err)
                    "what is kept. Add --yes to confirm");
 }
 
-/* An earlier release would ignore the parameter, and become the live store. */
-static int check_drills(const struct options *o, struct err *err)
-{
-    struct answer a = {0};
-    int rc = cli_ask(&o->common, "GET", "/-/status", NULL, &a, err);
-
-    if (rc == 0 && answer_at(a.root, "standing?") == NULL) {
-        rc = err_set(err, ERR_UNSUPPORTED,
-                     "--drill: the server must be upgraded first");
-    }
-    answer_free(&a);
-    return rc;
-}
-
 static void print_resumed(const struct json_node *json)
 {
     puts(answer_bool(json, "resumed")
              ? "deletion has resumed; the kept shards are freed once they "
                "are older than --orphan-age"
              : "nothing was paused or kept");
-    if (answer_at(json, "live?") == NULL || answer_bool(json, "live")) {
+    if (answer_bool(json, "live")) {
         print_outside(json, "this is the live store, and begins to change:");
     } else {
         puts("this is a drill until you run godwit catalogue resume --live");
@@ -738,8 +724,6 @@ static void print_resumed(const struct json_node *json)
 
 static int resume(const struct options *o, struct err *err)
 {
-    int rc;
-
     if (o->drill && o->live) {
         return err_set(err, ERR_BAD_INPUT,
                        "--drill: cannot be used with --live");
@@ -748,9 +732,7 @@ static int resume(const struct options *o, struct err *err)
     if (!o->yes) {
         return explain_resume(o, err);
     }
-    rc = o->drill ? check_drills(o, err) : 0;
-    return rc != 0 ? rc
-                   : cli_show(&o->common, "POST", "/-/catalogue/resume",
+    return cli_show(&o->common, "POST", "/-/catalogue/resume",
                               STRINGS("force", o->force ? "" : NULL, "drill",
                                       o->drill ? "" : NULL, "live",
                                       o->live ? "" : NULL),

@@ -11,7 +11,6 @@
 #include "base/names.h"
 #include "cli/admin/diagnosis.h"
 #include "cli/admin/follow.h"
-#include "cli/admin/older_status.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/help.h"
@@ -38,7 +37,6 @@ struct findings {
     struct err copy_refusal;
     struct inspected_server *seen; /* this server, and then the others */
     struct answer *statuses;       /* one for each of them */
-    struct answer translated;      /* the findings of an older server */
     struct err obstacle;           /* what a start would refuse */
     struct evidence evidence;
     struct diagnosis diagnosis;
@@ -129,7 +127,7 @@ static void gather_evidence(struct findings *f)
                 &f->statuses[i]);
     }
     if (f->seen->status != NULL) {
-        e->findings = status_findings(f->seen->status, &f->translated);
+        e->findings = answer_list(f->seen->status, "findings");
     }
     if (f->seen->sight.state == SIGHT_SOUND) {
         e->obstacle = store_obstacle(o, &f->seen->sight, &f->obstacle);
@@ -728,7 +726,6 @@ static int run(int argc, char **argv)
     for (size_t i = 0; i <= f.other_data.count; i++) {
         answer_free(&f.statuses[i]);
     }
-    answer_free(&f.translated);
     free(f.statuses);
     free(f.seen);
     answer_free(&a);

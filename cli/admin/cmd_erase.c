@@ -351,15 +351,6 @@ static void show_step(const struct json_node *e)
     }
 }
 
-/* A server that is not yet upgraded takes this request for a bad one. It is
- * sent again after the next look. */
-static int start_now(const struct options *o, const char *id, struct err *err)
-{
-    int rc = cli_ask(&o->common, "POST", PATH, STRINGS("start", id), NULL, err);
-
-    return rc == ERR_BAD_INPUT ? 0 : rc;
-}
-
 /* Sets *@interim to the interim receipt of a blocked erasure, or to 0. */
 static int await_one(const struct options *o, const char *text,
                      uint64_t *interim, struct err *err)
@@ -386,7 +377,7 @@ static int await_one(const struct options *o, const char *text,
                 shown = versions;
             }
             if (answer_u64(e, "start_ms?") != 0) {
-                rc = start_now(o, text, err);
+                rc = cli_ask(&o->common, "POST", PATH, STRINGS("start", text), NULL, err);
             } else {
                 print_waiting(e, began_ms, &waiting);
             }
@@ -495,10 +486,6 @@ static int await_devices(const struct options *o, uint64_t id, bool *again,
                                                       : DEVICES_LOOK_MAX_MS);
     }
     rc = rc == 0 ? ask_left(o, id, "all", false, &a, err) : rc;
-    if (rc == 0 && answer_at(a.root, "left?") == NULL) {
-        rc = err_set(err, ERR_UNSUPPORTED,
-                     "--wait-for-devices: upgrade the server first");
-    }
     if (rc == 0 && shown > 0) {
         fputs(
             "Each of those devices has delivered what it held, or was revoked "

@@ -51,13 +51,10 @@ static void print_change(const struct json_node *json)
     answer_print_if(json, "number", "{name}: number {number:n}\n");
 }
 
-/* A server of an earlier release says nothing about them. */
 static void print_secrets(const struct json_node *s)
 {
-    if (!answer_bool(s, "encrypting?")) {
-        puts(
-            "Secret keys: in plaintext until all servers are upgraded and "
-            "have a root key");
+    if (!answer_bool(s, "encrypting")) {
+        puts("Secret keys: in plaintext until all servers have a root key");
     } else if (answer_u64(s, "plaintext") > 0) {
         answer_print(s,
                      "Secret keys: being encrypted, {plaintext:n} are left\n");
@@ -97,7 +94,7 @@ static void print_root(const struct json_node *json)
         printf("Traces of the previous root key on disk: %s%s\n",
                state_of_traces(root), answer_text(root, "aside"));
     }
-    print_secrets(answer_at(json, "secrets?"));
+    print_secrets(answer_at(json, "secrets"));
     if (!answer_is(root, "mark", "") &&
         answer_is(root, "source", "--master-key none")) {
         puts(

@@ -7,7 +7,6 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "cli/admin/follow.h"
-#include "cli/admin/older_status.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/table.h"
@@ -295,7 +294,6 @@ static void print_rehearsal(const struct json_node *json)
     answer_print_set(json, "           {rehearsal.untested?}\n");
 }
 
-/* Earlier releases make no proofs. */
 static void print_proof(const struct json_node *json)
 {
     const char *label = "Proof      ";
@@ -307,7 +305,6 @@ static void print_proof(const struct json_node *json)
     }
 }
 
-/* Earlier releases do not report on the index. */
 static void print_index(const struct json_node *json)
 {
     const char *label = "Index      ";
@@ -424,8 +421,7 @@ static const struct json_node *worst_finding(const struct json_node *findings)
 static void print_verdict(const struct json_node *json,
                           const struct json_node *worst)
 {
-    struct answer translated = {0};
-    const struct json_node *survival = status_survival(json, &translated);
+    const struct json_node *survival = answer_at(json, "survives");
 
     if (worst == NULL) {
         puts("Health     The store is healthy.");
@@ -435,19 +431,15 @@ static void print_verdict(const struct json_node *json,
         answer_print_set(worst, " {title}");
         putchar('\n');
     }
-    if (survival != NULL) {
-        answer_print(survival, "Survives   {summary}\n");
-        answer_print_each(survival, "details", "           {}\n");
-        answer_print_each(survival, "service?", "           {}\n");
-    }
-    answer_free(&translated);
+    answer_print(survival, "Survives   {summary}\n");
+    answer_print_each(survival, "details", "           {}\n");
+    answer_print_each(survival, "service?", "           {}\n");
 }
 
 /* Returns true if there is nothing but advice. */
 static bool print_health(const struct json_node *json)
 {
-    struct answer translated = {0};
-    const struct json_node *findings = status_findings(json, &translated);
+    const struct json_node *findings = answer_list(json, "findings");
     const struct json_node *worst = worst_finding(findings);
     bool healthy = worst == NULL;
 
@@ -458,7 +450,6 @@ static bool print_health(const struct json_node *json)
     JSON_EACH (f, findings, "") {
         print_finding(f);
     }
-    answer_free(&translated);
     return healthy;
 }
 
@@ -491,9 +482,7 @@ static bool print_status(const char *endpoint, const struct json_node *json)
     puts(answer_bool(json, "catalogue.shrinking?") ? "; shrinking" : "");
     follow_print(json);
     print_mirror(answer_at(json, "mirror?"), count_drives(json));
-    if (answer_at(json, "rehearsal?") != NULL) {
-        print_rehearsal(json);
-    }
+    print_rehearsal(json);
     print_proof(json);
     answer_print(json,
                  "Memory     {memory.pool_used:size} of "

@@ -187,46 +187,6 @@ static void add_servers(struct archive *a, const struct json_node *root)
     }
 }
 
-/* A release before 0.3.0 makes no report, so what it shows is filtered here. */
-static int ask_older(struct s3_client *c, struct archive *a, struct err *err)
-{
-    struct answer status = {0}, part = {0}, report = {0};
-    struct json_writer w = json_write_start(&report.text);
-    struct buf metrics = {0};
-    int rc = answer_ask(c, "GET", "/-/status", NULL, &status, err);
-
-    if (rc == 0) {
-        buf_str(&a->missing,
-                "the server that was asked runs an older release: the archive "
-                "lacks its settings, its log and all other servers\n");
-        support_filter_status(&w, "status", answer_at(status.root, ""));
-        if (answer_ask(c, "GET", "/-/health", STRINGS("detail", ""), &part,
-                       NULL) == 0 &&
-            part.root != NULL) {
-            buf_append(json_write_value(&w, "health"), part.root->raw,
-                       part.root->raw_len);
-        } else {
-            buf_str(&a->missing, "its health check fails\n");
-        }
-        if (answer_ask(c, "GET", "/-/metrics", NULL, &part, NULL) == 0 &&
-            part.text.len > 0) {
-            support_filter_metrics((const char *)part.text.data, &metrics);
-            json_write_text(&w, "metrics", (const char *)metrics.data);
-        } else {
-            buf_str(&a->missing, "its metrics cannot be read\n");
-        }
-        json_write_finish(&w);
-        answer_parse(&report);
-        add_report(a, answer_u64(status.root, "cluster.server?"),
-                   answer_at(report.root, ""));
-    }
-    buf_free(&metrics);
-    answer_free(&status);
-    answer_free(&part);
-    answer_free(&report);
-    return rc;
-}
-
 static int ask(const struct cli_options *o, struct archive *a, struct err *err)
 {
     struct answer all = {0};
@@ -239,8 +199,6 @@ static int ask(const struct cli_options *o, struct archive *a, struct err *err)
     rc = answer_ask(c, "GET", "/-/support", NULL, &all, err);
     if (rc == 0) {
         add_servers(a, all.root);
-    } else if (rc == ERR_NOT_FOUND) {
-        rc = ask_older(c, a, err);
     }
     answer_free(&all);
     s3_client_free(c);

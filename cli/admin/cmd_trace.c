@@ -246,8 +246,8 @@ static int ask(struct trace *t, struct answer *out, struct err *err)
             out, err);
         if (rc == ERR_NOT_FOUND) {
             err_set(err, rc,
-                    "this address has no trace: the server runs an older "
-                    "release, or serves its admin API at --admin-listen");
+                    "this address has no trace: the server serves its "
+                    "admin API at --admin-listen");
         }
     }
     if (rc != 0) {

@@ -313,13 +313,6 @@ static int list_users(const struct options *o, enum listing what,
     return rc;
 }
 
-/* An older server ignores ?name and lists all users. */
-static bool is_called(const struct json_node *user, const char *asked)
-{
-    return answer_is(user, "name", asked) ||
-           answer_at(user, "account?") != NULL;
-}
-
 static int show_user(const struct options *o, const char *name, struct err *err)
 {
     struct answer a = {0};
@@ -327,9 +320,6 @@ static int show_user(const struct options *o, const char *name, struct err *err)
     const struct json_node *u =
         rc == 0 ? answer_list(a.root, "users")->first : NULL;
 
-    while (u != NULL && !is_called(u, name)) {
-        u = u->next;
-    }
     if (u != NULL && o->common.json) {
         answer_print_raw(u);
     } else if (u != NULL) {

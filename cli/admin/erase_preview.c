@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/text.h"
@@ -13,7 +12,6 @@
 #include "cli/frame/slices.h"
 #include "cli/frame/warnings.h"
 #include "cli/transfer/objects.h"
-#include "gateway/admin/privacy/erase_report.h"
 #include "policy/metadata.h"
 
 #define NAMES_SHOWN "20"
@@ -98,17 +96,6 @@ static void print_found(const struct json_node *json)
                     "objects' versions from the old store\n");
 }
 
-/* An older server sends these counts without their notices. */
-static void warn_of_found(const struct erase_selection *s,
-                          const struct json_node *found)
-{
-    struct buf lines = {0};
-
-    erase_report_dry_run(found, s->key, &lines);
-    warnings_show_lines(&lines);
-    buf_free(&lines);
-}
-
 /* A key that has no version is a mistake, unless a device may keep it. So is a
  * header's name for a field. Of prefixes, devices and persons somebody may want
  * a receipt that there was nothing. */
@@ -150,7 +137,6 @@ int erase_preview(const struct erase_selection *s, struct err *err)
             print_names(s->names, found.root);
         }
         fflush(stdout);
-        warn_of_found(s, found.root);
     }
     if (rc == 0 && is_empty(found.root) &&
         judge_empty(s, found.root, &mistake) != 0) {
@@ -181,7 +167,6 @@ int erase_look_first(const struct erase_selection *s, struct err *err)
     int rc =
         dry_run(s, "0", is_open ? "beyond_folder" : "versions", &found, err);
 
-    warn_of_found(s, found.root);
     if (rc == 0 && is_empty(found.root)) {
         rc = judge_empty(s, found.root, err);
     } else if (rc == 0 && !is_meant(found.root)) {

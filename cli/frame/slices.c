@@ -23,13 +23,9 @@ struct sums {
 
 static void add(struct sums *s, const struct json_node *slice)
 {
-    /* A released server knows no slices, and counts the whole bucket. */
-    bool is_whole = json_at(slice, "slice_next") == NULL;
-
     for (size_t i = 0; s->names[i] != NULL; i++) {
         CHECK(i < COUNTS_MAX);
-        s->values[i] =
-            (is_whole ? 0 : s->values[i]) + json_u64_or(slice, s->names[i], 0);
+        s->values[i] += json_u64_or(slice, s->names[i], 0);
     }
 }
 
@@ -102,7 +98,7 @@ int slices_post(const struct cli_options *o, const char *path,
             break;
         }
         add(&sums, a->root);
-        after = answer_text(a->root, "slice_next?");
+        after = answer_text(a->root, "slice_next");
         if (after[0] == '\0' ||
             (enough != NULL && json_u64_or(a->root, enough, 0) > 0)) {
             write_whole(&sums, kept.root, out);

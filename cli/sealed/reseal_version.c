@@ -128,8 +128,7 @@ static int ask(struct job *j, struct err *err)
     }
     if (rc == ERR_BAD_INPUT || rc == ERR_UNSUPPORTED) {
         rc = err_wrap(err, ERR_UNSUPPORTED,
-                      "only a Godwit newer than release 0.2.0 can reseal, and "
-                      "this store gave");
+                      "only Godwit can reseal, and this store gave");
     }
     buf_free(&to);
     buf_free(&answer);
