@@ -100,7 +100,6 @@ paths:
       summary: How this server is, and what it knows of the cluster
       parameters:
         - {name: history, in: query, description: "Also ask all servers for the S3 traffic of this period", schema: {enum: [hour, day, week]}}
-        - {name: shown, in: query, description: "Leave new_denials empty in this server's later answers", schema: {type: string}}
       responses:
         "200":
           description: Works while the cluster cannot serve, too
@@ -2434,7 +2433,6 @@ components:
           properties:
             grants: {type: array, description: "By grant headers in place of x-amz-acl", items: {type: string}}
             versions: {type: array, description: "By naming a version", items: {type: string}}
-        new_denials: {type: array, description: "Stored statements that are judged differently since the upgrade", items: {type: string}}
         limit_warnings_omitted: {type: integer, description: "How many more there are, if any; /-/usage has all"}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
         redundancy:

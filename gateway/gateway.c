@@ -94,7 +94,6 @@ static int open_http(struct gateway *g, struct err *err)
     g->signin = signin_new(g->store);
     admin_register_metrics(g->store);
     traffic_begin(g->store, http_traffic);
-    admin_denials_begin(g->store);
     topic_serve(g->store->cluster, &admin_support_topic, g->store);
     topic_serve(g->store->cluster, &admin_index_topic, g->store);
     topic_serve(g->store->cluster, &survival_facts_topic, g->store);

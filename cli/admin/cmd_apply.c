@@ -152,7 +152,8 @@ static void say_finding(void *arg, enum policy_lint kind, const char *text)
 {
     struct declaration *d = arg;
 
-    say(d, &d->warnings, "", kind != LINT_NEW_DENY ? text : NULL);
+    (void)kind;
+    say(d, &d->warnings, "", text);
 }
 
 /* Says in what two documents differ, and returns true if they do. */

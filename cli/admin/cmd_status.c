@@ -346,7 +346,6 @@ static void print_warnings(const struct json_node *json)
     answer_print_each(json, "deny_gaps.grants?", "OPEN ACL   {}\n");
     answer_print_each(json, "deny_gaps.versions?", "WEAK DENY  {}\n");
     answer_print_each(json, "access_advice?", "ACCESS     {}\n");
-    answer_print_each(json, "new_denials?", "NEW DENY   {}\n");
 }
 
 /* Returns the label that scripts know a kind of finding by, or NULL. */
@@ -538,10 +537,6 @@ static int status(const struct cli_options *o, bool *well, struct err *err)
                      "%s does not answer like a Godwit server", endpoint);
     } else if (rc == 0 && answer_show(o, &a, NULL)) {
         *well = print_status(endpoint, a.root);
-        if (answer_list(a.root, "new_denials?")->count > 0) {
-            cli_ask(o, "GET", "/-/status", STRINGS("shown", ""), NULL,
-                    &(struct err){{0}});
-        }
     }
     answer_free(&a);
     free(endpoint);

@@ -18,9 +18,8 @@
 static void warn_of_finding(void *whose, enum policy_lint kind,
                             const char *text)
 {
-    if (kind != LINT_NEW_DENY) {
-        warnings_print("%s: %s", (char *)whose, text);
-    }
+    (void)kind;
+    warnings_print("%s: %s", (char *)whose, text);
 }
 
 void misspelt_policy(const char *whose, const void *p, size_t len)

@@ -27,22 +27,6 @@
 
 #define ACTIONS_MAX 512 /* there are about 400 rows */
 
-#define CHANGED "is judged differently since the upgrade"
-
-/* Release 0.3.0 judged these by another ARN, and let them tag without @tags. */
-static const struct {
-    const char *action, *tags;
-} changed[] = {
-    {"iam:CreateUser", "iam:TagUser"},
-    {"iam:CreateRole", "iam:TagRole"},
-    {"iam:CreatePolicy", "iam:TagPolicy"},
-    {"iam:CreateOpenIDConnectProvider", "iam:TagOpenIDConnectProvider"},
-    {"iam:CreateGroup", NULL},
-    {"iam:UpdateUser", NULL},
-    {"iam:UpdateGroup", NULL},
-    {"sts:AssumeRole", NULL},
-};
-
 /* Every action that requests are judged by, in lower case, with its keys. */
 static struct {
     char *name;
@@ -123,23 +107,12 @@ static bool cover(const char *text, const struct json_node *resources,
     return any;
 }
 
-/* Release 0.3.0 lacked these keys, or read them from the headers and the URL of
- * any request. */
-static bool is_new(enum action_key k)
-{
-    return k == KEY_VIA_SERVICE || k == KEY_IS_SERVICE ||
-           k == KEY_MULTI_FACTOR || k == KEY_RESOURCE_ACCOUNT ||
-           k == KEY_TLS_VERSION || k == KEY_SIGNATURE_AGE ||
-           k == KEY_CONTENT_SHA256 ||
-           (k >= KEY_VERSION && k <= KEY_EXTERNAL_ID);
-}
-
 struct statement {
     policy_lint_fn *fn;
     void *arg;
     size_t number;
     const struct json_node *resources; /* NULL with NotResource */
-    bool deny, occurs, said_new;
+    bool deny, occurs;
     bool variables;                   /* the policy's Version has them */
     bool has[KEY_UNKNOWN];            /* the keys that any of its actions has */
     const char *lacking[KEY_UNKNOWN]; /* a listed action that lacks the key */
@@ -157,14 +130,6 @@ static void say(const struct statement *s, enum policy_lint kind,
     s->fn(s->arg, kind == LINT_IDLE && s->deny ? LINT_IDLE_DENY : kind,
           (const char *)b.data);
     buf_free(&b);
-}
-
-static void say_new(struct statement *s, const char *what, const char *name)
-{
-    if (!s->said_new) {
-        say(s, LINT_NEW_DENY, what, name, CHANGED, "");
-    }
-    s->said_new = true;
 }
 
 static bool is_admin(const char *action)
@@ -212,31 +177,6 @@ static void check_actions(struct statement *s, const struct json_node *list,
     }
 }
 
-static bool applies(const struct statement *s, const struct json_node *n,
-                    const char *action)
-{
-    return iam_scope_has_action(n, action) && can_apply(s->resources, action);
-}
-
-static void check_changed(struct statement *s, const struct json_node *n)
-{
-    const struct json_node *first = json_tree_first(s->resources);
-    bool narrow = first != NULL ? strcmp(first->text, "*") != 0
-                                : json_tree_member(n, "NotResource") != NULL;
-
-    for (size_t i = 0; i < sizeof changed / sizeof changed[0]; i++) {
-        const char *tags = changed[i].tags;
-        bool does = applies(s, n, changed[i].action);
-        if (does && narrow &&
-            (s->deny || text_starts(changed[i].action, "iam:"))) {
-            say_new(s, "action", changed[i].action);
-        } else if (tags != NULL && does != s->deny &&
-                   applies(s, n, tags) == s->deny) {
-            say_new(s, "action", s->deny ? tags : changed[i].action);
-        }
-    }
-}
-
 /* Unless @optional, the author expects the key with each listed action. A
  * token's claims are named after its issuer's address, and a session keeps two.
  */
@@ -254,9 +194,6 @@ static void check_key(struct statement *s, const char *key, bool optional)
     } else if (s->occurs && (!s->has[k] || !optional) &&
                s->lacking[k] != NULL) {
         say(s, LINT_IDLE, "key", key, "never occurs with ", s->lacking[k]);
-    }
-    if (is_new(k) && !claim && s->occurs) {
-        say_new(s, "key", key);
     }
 }
 
@@ -294,11 +231,6 @@ static void check_texts(struct statement *s, const struct json_node *list,
         const char *flaw = arns ? flaw_of_resource(n->text) : NULL;
         if (flaw != NULL) {
             say(s, LINT_IDLE, "resource", n->text, flaw, "");
-        }
-        for (const char *c = n->text; *c != '\0'; c++) {
-            if (*c == '?' || (!arns && (uint8_t)*c > 0x7f)) {
-                say_new(s, "text", n->text); /* 0.3.0 compared bytes */
-            }
         }
         for (const char *at = n->text; (at = strstr(at, "${")) != NULL;) {
             /* As in a request, a blank before the key is a part of it. */
@@ -350,12 +282,7 @@ static void check_statement(struct statement *s, const struct json_node *n)
         if (op->first == NULL) {
             say_empty(s, op->name);
         }
-        if (text_starts(op->name, "ForAnyValue:") &&
-            text_ends(op->name, "IfExists")) {
-            say_new(s, "operator", op->name);
-        }
     }
-    check_changed(s, n);
 }
 
 void policy_lint(const void *p, size_t len, policy_lint_fn *fn, void *arg)
@@ -382,7 +309,8 @@ void policy_lint(const void *p, size_t len, policy_lint_fn *fn, void *arg)
 /* A name of any length must not make the reply's headers too large. */
 static void keep_first(void *out, enum policy_lint kind, const char *text)
 {
-    if (kind != LINT_NEW_DENY && ((struct buf *)out)->len == 0) {
+    (void)kind;
+    if (((struct buf *)out)->len == 0) {
         text = strlen(text) < ERR_TEXT_SIZE ? text : "a very long name";
         text_uri_encode(out, text, strlen(text), true);
     }

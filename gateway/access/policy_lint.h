@@ -13,7 +13,6 @@ struct request;
 enum policy_lint {
     LINT_IDLE,      /* an action, key or ARN that never occurs here */
     LINT_IDLE_DENY, /* the same in a Deny */
-    LINT_NEW_DENY,  /* release 0.3.0 judged by it differently */
 };
 
 /* @text names the statement and what was found, without control characters. */

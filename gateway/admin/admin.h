@@ -171,9 +171,7 @@ void admin_access_json(struct store *store, struct json_writer *w);
 
 /* ---- admin_denials.c ---- */
 
-/* Call the first before any request. The second writes the members
- * "idle_denials" and "new_denials", and with ?shown forgets the new ones. */
-void admin_denials_begin(struct store *store);
+/* Writes the members "idle_denials", "access_advice" and "deny_gaps". */
 void admin_denials_json(struct request *r);
 
 /* ---- admin_subject.c ---- */

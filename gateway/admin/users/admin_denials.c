@@ -1,7 +1,5 @@
 /* What `godwit status` says about the Denies in stored policies
  * (policy_lint.h, deny_gaps.h), and its advice on access.
- * New Denies are looked for at a data folder's first start with this release,
- * and stay in DATA/new-denials until they were shown.
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -9,9 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/files/fs.h"
 #include "base/json/json_write.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "gateway/access/policy_lint.h"
 #include "gateway/admin/admin.h"
@@ -28,7 +24,6 @@
 #include "store/store.h"
 
 #define IDLE_BYTES 2048      /* about 20 lines, which are shown each time */
-#define NEW_BYTES (64 << 10) /* the log has all */
 #define GAP_BYTES 8192       /* about 40 lines of each kind */
 #define STEP_MS 100          /* For each of these that a search took, */
 #define REST_MS 2000         /* the next one waits this long. */
@@ -39,10 +34,8 @@ struct report {
 };
 
 struct findings {
-    enum policy_lint kind;
     struct report report;
     const char *holder, *name, *policy; /* that is being read */
-    /* Only the search for idle Denies has these: */
     struct principals *everybody;
     bool ignores_public_acls;
     struct buf half_public; /* names of buckets, each with its NUL */
@@ -52,15 +45,11 @@ struct findings {
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards: */
-static struct findings idle = {.kind = LINT_IDLE_DENY,
-                               .report.bytes_max = IDLE_BYTES};
-static struct findings fresh = {.kind = LINT_NEW_DENY,
-                                .report.bytes_max = NEW_BYTES};
+static struct findings idle = {.report.bytes_max = IDLE_BYTES};
 static uint64_t searched, rest_until_ms; /* the revision of @idle, plus 1 */
 static struct buf advice;                /* lines, as old as @idle */
 static struct report gaps[DENY_GAP_KINDS] = {{.bytes_max = GAP_BYTES},
                                              {.bytes_max = GAP_BYTES}};
-static char *path;
 
 static void report_begin(struct report *report)
 {
@@ -96,11 +85,7 @@ static void note(void *findings, enum policy_lint kind, const char *text)
     struct findings *f = findings;
     char *line = line_of(f, text);
 
-    if (kind == f->kind && f == &fresh) {
-        log_errf(LOG_WARN, "a policy may judge requests differently", "%s",
-                 line);
-    }
-    if (kind == f->kind) {
+    if (kind == LINT_IDLE_DENY) {
         report_add(&f->report, line);
     }
     free(line);
@@ -131,7 +116,7 @@ static void note_public(struct findings *f, const char *bucket,
 {
     struct public_read read;
 
-    if (f->everybody != NULL && f->everybody->account_count > 0 &&
+    if (f->everybody->account_count > 0 &&
         public_read_of(bucket, policy, &read, &(struct err){{0}}) == 0 &&
         read.on && !read.any_owner) {
         buf_append(&f->half_public, bucket, strlen(bucket) + 1);
@@ -151,7 +136,7 @@ static void read_policy(struct findings *f, const char *name, const char *text)
 {
     f->policy = name;
     policy_lint(text, text != NULL ? strlen(text) : 0, note, f);
-    if (f->everybody != NULL && text != NULL) {
+    if (text != NULL) {
         principals_check(f->everybody, text, strlen(text), note_unknown, f);
         deny_gaps_find(text, note_gap, f);
     }
@@ -189,16 +174,6 @@ static void read_row(void *findings, const char *holder, const char *name,
     }
     key_terms_free(&terms);
     iam_record_free(&r);
-}
-
-static bool search(struct store *store, struct findings *f)
-{
-    int rc;
-
-    report_begin(&f->report);
-    rc = meta_account_denials(store->meta, f == &fresh, read_row, f, NULL);
-    report_end(&f->report);
-    return rc == 0;
 }
 
 static void advise_on_bucket(struct store *store, const char *name)
@@ -253,7 +228,12 @@ static bool search_idle(struct store *store)
     idle.everybody = &everybody;
     idle.unnamed = 0;
     idle.ignores_public_acls = store->options->ignore_public_acls;
-    done = principals_load(&everybody, NULL) == 0 && search(store, &idle);
+    done = principals_load(&everybody, NULL) == 0;
+    if (done) {
+        report_begin(&idle.report);
+        done = meta_account_denials(store->meta, read_row, &idle, NULL) == 0;
+        report_end(&idle.report);
+    }
     idle.everybody = NULL;
     report_open_acls(store, &idle.open_acls);
     buf_free(&idle.open_acls);
@@ -283,17 +263,6 @@ static bool search_idle(struct store *store)
     return done;
 }
 
-/* If the file cannot be written, the next start names them again. */
-void admin_denials_begin(struct store *store)
-{
-    path = mem_printf("%s/new-denials", store->options->data);
-    if (fs_read(path, 2 * NEW_BYTES, &fresh.report.lines, NULL) != 0 &&
-        search(store, &fresh)) {
-        fs_write(path, fresh.report.lines.data, fresh.report.lines.len, 0600,
-                 NULL);
-    }
-}
-
 static void put_lines(struct json_writer *w, const char *name,
                       const struct buf *lines)
 {
@@ -319,14 +288,9 @@ void admin_denials_json(struct request *r)
     }
     put_lines(r->json, "idle_denials", &idle.report.lines);
     put_lines(r->json, "access_advice", &advice);
-    put_lines(r->json, "new_denials", &fresh.report.lines);
     json_write_object(r->json, "deny_gaps");
     put_lines(r->json, "grants", &gaps[DENY_GAP_GRANTS].lines);
     put_lines(r->json, "versions", &gaps[DENY_GAP_VERSIONS].lines);
     json_write_end(r->json);
-    if (request_param(r, "shown") != NULL && fresh.report.lines.len > 0) {
-        buf_clear(&fresh.report.lines);
-        fs_write(path, "", 0, 0600, NULL);
-    }
     pthread_mutex_unlock(&mutex);
 }

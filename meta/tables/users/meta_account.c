@@ -64,7 +64,7 @@ int meta_account_rows(struct meta *m, struct meta_user **out, size_t *count,
 }
 
 /* JSON can also spell the word with escapes. */
-int meta_account_denials(struct meta *m, bool all,
+int meta_account_denials(struct meta *m,
                          void (*fn)(void *arg, const char *holder,
                                     const char *name, const char *stored),
                          void *arg, struct err *err)
@@ -80,8 +80,8 @@ int meta_account_denials(struct meta *m, bool all,
             " WHERE instr(policy, 'Deny') OR instr(policy, '\\u00')"
             " OR (instr(policy, '\"imported\":')"
             " AND NOT instr(policy, '\"imported-parts\":'))"
-            " OR ((?3 OR holder = 'bucket') AND length(policy) > 0)",
-            U64(META_CONFIG_POLICY), STRING(META_HELD_BY_KEY), U64(all)));
+            " OR (holder = 'bucket' AND length(policy) > 0)",
+            U64(META_CONFIG_POLICY), STRING(META_HELD_BY_KEY)));
 
     while (query_next(&q)) {
         fn(arg, (const char *)sqlite3_column_text(q.row, 0),

@@ -28,10 +28,9 @@ int meta_account_rows(struct meta *m, struct meta_user **out, size_t *count,
 
 #define META_HELD_BY_KEY "a key of"
 /* Calls @fn for each stored policy, record or key's terms that may have a Deny,
- * or for @all of them, and for each bucket's policy. @holder is "user",
- * "group", "bucket", or META_HELD_BY_KEY with a user's name.
- */
-int meta_account_denials(struct meta *m, bool all,
+ * and for each bucket's policy. @holder is "user", "group", "bucket", or
+ * META_HELD_BY_KEY with a user's name. */
+int meta_account_denials(struct meta *m,
                          void (*fn)(void *arg, const char *holder,
                                     const char *name, const char *stored),
                          void *arg, struct err *err);

@@ -1,5 +1,5 @@
 """Goal: whoever puts a statement that cannot work is told, and `godwit status` names such
-Denies, and once those that an upgrade makes apply.
+Denies.
 
 Method: a table of statements; a Deny in each place that can store one."""
 import json
@@ -128,37 +128,3 @@ def test_status_names_idle_denies_and_stays_well(store):
     await_idle(store, lambda lines: lines[-1].endswith(" more"))
     *named, rest = status(store)["idle_denials"]
     assert rest == f"and {len(everywhere) - 1 + 60 - len(named)} more"
-
-
-def test_status_names_once_what_an_upgrade_makes_apply(store):
-    everywhere = put_everywhere(store, "aws:ViaAWSService", "iam:TagUser")
-    everywhere.add("user /policy:earlier")  # its Allow tests the key
-    made(store, "user", "add", "bob", "--policy", policy_file(store, on("aws:UserAgent")))
-    for name, (named, one) in enumerate([
-            (True, on("s3:x-amz-content-sha256", value="UNSIGNED-PAYLOAD")),
-            (True, on("s3:x-amz-server-side-encryption-customer-algorithm", operator="Null")),
-            (True, on("s3:x-amz-tagging", "s3:PutObject", "Allow")),
-            (True, on("s3:x-amz-server-side-encryption", "s3:PutObject", "Allow", "Null")),
-            (True, on("aws:Referer", effect="Allow", operator="ForAnyValue:StringLikeIfExists")),
-            (True, statement("Deny", "s3:GetObject", arn("data/?"))),
-            (True, statement("Allow", "iam:CreateUser")),
-            (True, statement("Deny", "iam:Tag*")),
-            (True, statement("Allow", "iam:*", "arn:aws:iam::*:user/app-*")),
-            (True, statement("Deny", "sts:AssumeRole", "arn:aws:iam::*:user/*")),
-            (False, statement("Allow", "sts:AssumeRole", "arn:aws:iam::*:role/job")),
-            (False, statement("Allow", "*", arn("data/*"))),
-            (False, statement("Allow", "iam:*")),
-            (False, statement("Deny", "iam:*"))]):
-        store.cli("group", "add", f"g{name}", "--policy", policy_file(store, one))
-        everywhere |= {f"group g{name}"} if named else set()
-    store.restart()
-    assert status(store)["new_denials"] == []
-    os.remove(os.path.join(store.data, "new-denials"))  # which earlier releases do not write
-    for _ in range(2):
-        store.restart()
-        assert places(status(store)["new_denials"]) == everywhere
-    eventually(lambda: status(store)["redundancy"]["state"] != "checking")
-    assert b'user ann, statement 1: the key "aws:ViaAWSService" is' in store.cli("status").stdout
-    assert b"NEW DENY" not in store.cli("status").stdout
-    store.restart()
-    assert status(store)["new_denials"] == []
