@@ -62,7 +62,6 @@ enum move_count {
         MOVE_COUNT_KINDS
 };
 
-#define MOVE_FORMAT_CUTOVER 11 /* an older leader would drop its orders */
 #define MOVE_REST_MAX_MS ((uint64_t)3600000) /* between two passes */
 /* The highest rate limit of a move, in bytes per second. A higher one would
  * cause an overflow in pace.c. */

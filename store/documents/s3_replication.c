@@ -157,7 +157,6 @@ static enum s3_error take_destination(const struct s3_node *n,
     for (const struct s3_node *c = n->first; c != NULL; c = c->next) {
         enum s3_error e = S3_OK;
         if (strcmp(c->name, "EncryptionConfiguration") == 0) {
-            out->has_options = true;
             e = take_kms_key(c, r, err);
         } else if (strcmp(c->name, "Bucket") != 0) {
             e = not_there(err, c->name);
@@ -330,7 +329,6 @@ static enum s3_error take_rules(const struct s3_node *root,
     if (root->children > S3_REPLICATION_RULES_MAX + 1u + (options != NULL)) {
         return s3_refuse(err, S3_InvalidRequest, "at most 1,000 rules");
     }
-    out->has_options = options != NULL;
     if (options != NULL) {
         e = take_options(options, &out->options, err);
     }

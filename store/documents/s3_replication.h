@@ -50,10 +50,6 @@ struct s3_replication_rule {
 };
 
 #define S3_REPLICATION_RATE_MIN 1024
-/* The version of the cluster's data format (meta/format.h) that the elements
- * <Godwit> and <ReplicaKmsKeyID> require. A replication configuration may use
- * these elements only if all servers support at least this version. */
-#define S3_REPLICATION_FORMAT 8
 
 struct s3_link_options {
     /* True if replication is two-way. The remote store then accepts this
@@ -93,7 +89,6 @@ struct s3_replication {
      * or 0 if no scan is needed. */
     uint64_t walk;
     bool scanned;     /* command_link_is_scanned */
-    bool has_options; /* the document needs S3_REPLICATION_FORMAT */
     struct s3_link_options options;
     struct s3_replication_rule *rules;
     size_t count;

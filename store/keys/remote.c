@@ -122,7 +122,7 @@ int remote_connect(struct store *store, const char *name, uint64_t answer_ms,
     return rc;
 }
 
-int remote_read_ca(struct store *store, const char *field, const char *text,
+int remote_read_ca(const char *field, const char *text,
                    const char *url, struct buf *out, struct err *err)
 {
     if (text[0] == '\0') {
@@ -131,11 +131,6 @@ int remote_read_ca(struct store *store, const char *field, const char *text,
     }
     if (strncasecmp(url, "http:", strlen("http:")) == 0) {
         return err_set(err, ERR_BAD_INPUT, "%s: needs a URL with https", field);
-    }
-    if (meta_format(store->meta) < META_FORMAT_REMOTE_CA) {
-        return err_set(err, ERR_PRECONDITION,
-                       "%s: all servers of the cluster must be upgraded first",
-                       field);
     }
     return ca_bundle_of_text(text, out, err) == 0
                ? 0
@@ -152,15 +147,7 @@ static struct command_remote fields_of(const struct meta_remote *r)
                                    .users = bytes_of(r->users)};
 }
 
-static void add_basis(struct store *store, struct buf *out, size_t start,
-                      const uint8_t basis[META_BASIS])
-{
-    if (meta_format(store->meta) >= META_FORMAT_BASIS) {
-        command_add_more(out, start, &(struct command_more){.basis = basis});
-    }
-}
-
-void remote_put_command(struct store *store, const struct meta_remote *old,
+void remote_put_command(const struct meta_remote *old,
                         const struct meta_remote *r, uint64_t time_ms,
                         struct buf *out)
 {
@@ -170,7 +157,7 @@ void remote_put_command(struct store *store, const struct meta_remote *old,
 
     command_remote_basis(&before, bytes_of(old->ca), basis);
     command_remote_put(out, &after, r->ca, time_ms);
-    add_basis(store, out, start, basis);
+    command_add_more(out, start, &(struct command_more){.basis = basis});
 }
 
 int remote_change(struct store *store, const char *name,
@@ -268,8 +255,7 @@ static int propose_marks(struct store *store, struct remote_basis *b,
     uint8_t basis[META_BASIS];
     struct buf command = {0};
 
-    if (meta_format(store->meta) < META_FORMAT_MARKS ||
-        (actor == NULL && same_marks(row_of(b, bucket), m))) {
+    if (actor == NULL && same_marks(row_of(b, bucket), m)) {
         return 0;
     }
     command_marks_basis(bytes_of(b->url), encode_marks(&b->store, of_store),
@@ -277,7 +263,7 @@ static int propose_marks(struct store *store, struct remote_basis *b,
                         basis);
     COMMAND(&command, REMOTE_IDENTITY, .name = bytes_of(b->remote),
             .bucket = bytes_of(bucket), .marks = encode_marks(m, after));
-    add_basis(store, &command, 0, basis);
+    command_add_more(&command, 0, &(struct command_more){.basis = basis});
     command_add_actor(&command, 0, actor);
     return propose_and_free(store->meta, &command, err);
 }
@@ -288,9 +274,6 @@ int remote_record(struct store *store, struct remote_basis *basis,
     struct remote_basis now = *basis;
     int rc;
 
-    if (meta_format(store->meta) < META_FORMAT_MARKS) {
-        return 0;
-    }
     m = as_row(bucket, m);
     rc = read_basis(store, &now, bucket, err);
     if (rc == 0 && !(same_marks(&now.store, &basis->store) &&

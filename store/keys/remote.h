@@ -6,8 +6,7 @@
  *
  * Whoever writes a remote or its marks has usually waited for the other store
  * since reading them. So each write names its *basis*, which is what it was
- * formed from, and the catalogue refuses it if that has changed. Before
- * META_FORMAT_BASIS, only the writer itself compares, and only marks.
+ * formed from, and the catalogue refuses it if that has changed.
  *
  * Threads: any that is allowed to block.
  */
@@ -56,13 +55,12 @@ int remote_client_to_try(struct store *store, const struct meta_remote *r,
 
 /* Appends to @out the bundle (crypto/tls/ca_bundle.h) of the certificates in
  * @text, for the store at @url. @out is then a string, and empty if @text is.
- * Returns ERR_BAD_INPUT, with a message that names @field, or ERR_PRECONDITION
- * if the cluster cannot store a CA yet. */
-int remote_read_ca(struct store *store, const char *field, const char *text,
+ * Returns ERR_BAD_INPUT, with a message that names @field. */
+int remote_read_ca(const char *field, const char *text,
                    const char *url, struct buf *out, struct err *err);
 /* Appends the command that stores @r in place of @old, which is zeroed for a
  * new remote. It fails with ERR_PRECONDITION unless @old is what is stored. */
-void remote_put_command(struct store *store, const struct meta_remote *old,
+void remote_put_command(const struct meta_remote *old,
                         const struct meta_remote *r, uint64_t time_ms,
                         struct buf *out);
 /* One attempt at a change of the remote or its marks. @stored is zeroed if
@@ -120,7 +118,7 @@ struct remote_basis {
     const char *url;                   /* the address that was asked */
     struct remote_marks store, bucket; /* as they were recorded before that */
 };
-/* Records @m once all servers are upgraded, and updates @basis. @bucket ""
+/* Records @m, and updates @basis. @bucket ""
  * means the store. Returns ERR_PRECONDITION if @basis is out of date. */
 int remote_record(struct store *store, struct remote_basis *basis,
                   const char *bucket, struct remote_marks m, struct err *err);

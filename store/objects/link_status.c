@@ -98,8 +98,7 @@ static enum link_state read_state(struct store *store,
         f.rule_scans = rule->existing;
     }
     f.owed = meta_owed_of(store->meta, bucket, key, o->number, &walked);
-    if (f.owed == META_OWED_NOTHING && o->has_unqueued_lock &&
-        meta_format(store->meta) >= META_FORMAT_LOCKS) {
+    if (f.owed == META_OWED_NOTHING && o->has_unqueued_lock) {
         f.owed = META_OWED_PENDING;
     }
     f.scan_runs = rules->walk != 0 && walked != rules->walk;

@@ -55,7 +55,7 @@ static int judge_birth(struct request *r, struct err *err)
     struct site_state group = {.sites = NULL};
     int rc = site_state_read(r->store, false, &group, err);
 
-    if (rc == 0 && site_versions_new_buckets(r->store, &group) &&
+    if (rc == 0 && site_versions_new_buckets(&group) &&
         (request_param(r, "unversioned") != NULL ||
          json_at(r->body, "policy.residency.data") != NULL)) {
         rc =

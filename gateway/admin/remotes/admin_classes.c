@@ -262,10 +262,6 @@ static int prepare(struct store *store, struct storage_class *c,
 {
     int rc;
 
-    if (meta_format(store->meta) < META_FORMAT_AWAY) {
-        return err_set(err, ERR_BUCKET_STATE,
-                       "upgrade all servers before using storage classes");
-    }
     if (class_is_remote(c)) {
         struct away_hidden hidden;
         rc = away_try(store, c, &hidden, err);

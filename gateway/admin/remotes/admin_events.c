@@ -121,7 +121,7 @@ static int check_url(struct asked *a, struct err *err)
     return rc == 0 ? 0 : ERR_BAD_INPUT;
 }
 
-static int check_users(struct request *r, const char *users, struct err *err)
+static int check_users(const char *users, struct err *err)
 {
     if (strlen(users) > META_TARGET_USERS_MAX || strchr(users, ' ') != NULL) {
         return err_set(
@@ -129,10 +129,6 @@ static int check_users(struct request *r, const char *users, struct err *err)
             "users: must be names that are separated by commas, without "
             "spaces, of at most %d bytes in all",
             META_TARGET_USERS_MAX);
-    }
-    if (meta_format(r->store->meta) < META_FORMAT_TASKS) {
-        return admin_refuse(r, S3_PreconditionFailed,
-                            "users: upgrade all servers of the cluster first");
     }
     return 0;
 }
@@ -150,7 +146,7 @@ static int read_asked(struct request *r, struct asked *a, struct err *err)
     int rc = admin_read_body(r, members, err);
 
     rc = rc == 0 ? check_name(a->name, err) : rc;
-    rc = rc == 0 && a->users != NULL ? check_users(r, a->users, err) : rc;
+    rc = rc == 0 && a->users != NULL ? check_users(a->users, err) : rc;
     rc = rc == 0 ? check_url(a, err) : rc;
     if (rc == 0 && a->secret != NULL &&
         (strlen(a->secret) < META_EVENT_SECRET_MIN ||
@@ -260,8 +256,7 @@ static int store_target(struct request *r, const struct asked *a, char *drawn,
     }
     rc = a->is_broker ? put_broker(r, a, old, err)
                       : put_endpoint(r, a, old, drawn, err);
-    if (rc == 0 && (a->users != NULL || old == NULL) &&
-        meta_format(r->store->meta) >= META_FORMAT_TASKS) {
+    if (rc == 0 && (a->users != NULL || old == NULL)) {
         buf_wipe(&r->command);
         COMMAND(&r->command, TARGET_USERS, .target = bytes_of(a->name),
                 .users = bytes_of(a->users != NULL ? a->users : ""));

@@ -139,12 +139,11 @@ static int change_remote(struct request *r, struct wish *w, wish_fn *change,
 
 /* Reads the body's member "ca" into @out. Without that member, a remote keeps
  * the CA that it has. */
-static int read_ca(struct request *r, const struct wish *w, const char *url,
+static int read_ca(const struct wish *w, const char *url,
                    struct buf *out, struct err *err)
 {
     if (w->ca != NULL) {
-        int rc = remote_read_ca(r->store, "ca", w->ca, url, out, err);
-        return admin_show_error(r, rc, err);
+        return remote_read_ca("ca", w->ca, url, out, err);
     }
     buf_str(out, w->old.name != NULL ? w->old.ca : "");
     return 0;
@@ -154,7 +153,7 @@ static int replace(struct request *r, const struct meta_remote *old,
                    const struct meta_remote *remote, struct err *err)
 {
     buf_clear(&r->command);
-    remote_put_command(r->store, old, remote, r->time_ms, &r->command);
+    remote_put_command(old, remote, r->time_ms, &r->command);
     return request_propose_wait(r, NULL, err);
 }
 
@@ -411,7 +410,7 @@ static int apply_wish(struct request *r, struct wish *w, struct err *err)
     int rc = check_fields(w, &remote, err);
 
     if (rc == 0) {
-        rc = read_ca(r, w, remote.url, &ca, err);
+        rc = read_ca(w, remote.url, &ca, err);
         remote.ca = (char *)ca.data;
     }
     if (rc == 0 && repeats_without_users(r->store, w, &remote)) {
@@ -451,12 +450,6 @@ int admin_remote_put(struct request *r, struct err *err)
         !fits("name", w.name, 1, META_REMOTE_NAME_MAX, err)) {
         return ERR_BAD_INPUT;
     }
-    if (w.assume != NULL &&
-        meta_format(r->store->meta) < REMOTE_FORMAT_TRIALS) {
-        return admin_refuse(
-            r, S3_PreconditionFailed,
-            "assume: all servers of the cluster must be upgraded first");
-    }
     rc = check_name(r, w.name, err);
     return rc == 0 ? change_remote(r, &w, apply_wish, err) : rc;
 }
@@ -473,7 +466,7 @@ static int trust(struct request *r, struct wish *w, struct err *err)
     if (remote.name == NULL) { /* @err says so already */
         return admin_show_error(r, ERR_NOT_FOUND, err);
     }
-    rc = read_ca(r, w, remote.url, &ca, err);
+    rc = read_ca(w, remote.url, &ca, err);
     remote.ca = (char *)ca.data;
     if (rc == 0 && remote_try(r->store, &remote, &kind, err) != 0) {
         rc = err_wrap(err, ERR_BAD_INPUT, "%s", remote.name);

@@ -68,9 +68,9 @@ static int join(struct request *r, struct site_join j, struct err *err)
     struct json_writer nowhere = json_write_start(&unasked);
     struct json_writer *report =
         admin_switch_is_true(r, "report") ? r->json : &nowhere;
-    int rc = remote_read_ca(r->store, "ca", j.ca, j.url, &ca, err);
+    int rc = remote_read_ca("ca", j.ca, j.url, &ca, err);
 
-    rc = rc == 0 ? remote_read_ca(r->store, "own_ca", j.own_ca, j.own_url,
+    rc = rc == 0 ? remote_read_ca("own_ca", j.own_ca, j.own_url,
                                   &own_ca, err)
                  : rc;
     if (rc == 0 && own_ca.len == 0 && r->gateway->tls != NULL &&

@@ -220,7 +220,7 @@ static int propose_bucket(struct request *r, const struct wish *w,
     char *owner = mem_strndup(name, owner_account_len(name));
     int rc = site_state_read(r->store, false, &group, err);
 
-    more.versioned = site_versions_new_buckets(r->store, &group);
+    more.versioned = site_versions_new_buckets(&group);
     COMMAND(&r->command, BUCKET_CREATE, .bucket = bytes_of(r->bucket),
             .owner = bytes_of(owner), .time_ms = r->time_ms);
     if (more.locked || more.versioned) {

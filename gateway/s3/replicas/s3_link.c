@@ -103,12 +103,6 @@ static bool judge_bucket(struct linking *l)
                       "the bucket is being moved in from that destination; "
                       "link it after godwit move end");
     }
-    if (l->rules.has_options &&
-        meta_format(l->request->store->meta) < S3_REPLICATION_FORMAT) {
-        return refuse(l,
-                      "upgrade all servers of the cluster before using the "
-                      "elements Both, Rate, Hours and ReplicaKmsKeyID");
-    }
     /* The way back would let any user of the remote read its buckets. */
     if (l->rules.options.both && l->back == 0 &&
         (l->request->user == NULL || !l->request->user->root)) {
@@ -348,8 +342,7 @@ static int set_edition(struct linking *l, struct err *err)
     struct link_destinations earlier;
     int rc = link_destinations_get(store, l->request->bucket, &earlier, err);
 
-    if (meta_format(store->meta) >= META_FORMAT_BACKLOG &&
-        (is_same_target(l) || link_destinations_have(&earlier, name))) {
+    if (is_same_target(l) || link_destinations_have(&earlier, name)) {
         command_link_succeed(l->value->data,
                              is_same_target(l) ? c->value : l->value->data);
     }

@@ -103,15 +103,14 @@ static bool take_name(struct request *r, struct command_more *more)
                             REPLICA_HEADER
                             ": must be SITE/NUMBER/MILLISECONDS");
     }
-    if (id != NULL && meta_format(r->store->meta) >= META_FORMAT_IDS &&
-        !replica_keep_id(id, out)) {
+    if (id != NULL && !replica_keep_id(id, out)) {
         return reply_refuse(r, S3_InvalidArgument,
                             REPLICA_ID_HEADER ": is not a valid version id");
     }
     if (out->site == REPLICA_SITE_FOREIGN && out->name != 0) {
         out->origin = out->name;
     }
-    more->ordered = meta_format(r->store->meta) >= META_FORMAT_ORDER;
+    more->ordered = true;
     return s3_replica_site(r, &out->here);
 }
 
@@ -464,7 +463,6 @@ static void delete_for_good(struct request *r, struct command_more *more)
 
         more->bypass =
             request_param(r, "bypass") != NULL &&
-            meta_format(r->store->meta) >= META_FORMAT_BACKLOG &&
             s3_may_cause(r, &(struct s3_effect){BYPASS, r->bucket, r->key,
                                                 s3_effect_of(r)});
         name_setter(r, more);

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/replicas/s3_replica.h"
+#include "meta/propose.h"
 #include "meta/tables/erasures/meta_ledger.h"
 #include "meta/tables/replication/command_mend.h"
 #include "policy/store_policy.h"
@@ -20,13 +21,6 @@ static void reply_text(struct request *r, int rc, const char *text,
     if (request_ok(r, rc, err)) {
         buf_str(reply_typed(r, 200, "text/plain"), text);
     }
-}
-
-static bool is_upgraded(struct request *r)
-{
-    return meta_format(r->store->meta) >= META_FORMAT_MEND ||
-           reply_refuse(r, S3_NotImplemented,
-                        "not all servers of this cluster are upgraded");
 }
 
 static struct link_question question_of(const struct request *r,
@@ -56,8 +50,7 @@ void s3_replica_fate(struct request *r, struct command_more *more)
     uint64_t newer, newer_markers, marker;
     int rc;
 
-    if (!is_upgraded(r) ||
-        !request_param_u64(r, "since", 0, 0, REPLICA_TIME_MAX, &v.since_ms) ||
+    if (!request_param_u64(r, "since", 0, 0, REPLICA_TIME_MAX, &v.since_ms) ||
         !request_param_u64(r, "newer", 0, 0, UINT32_MAX, &newer) ||
         !request_param_u64(r, "newer-markers", 0, 0, UINT32_MAX,
                            &newer_markers) ||
@@ -80,18 +73,10 @@ void s3_replica_fate(struct request *r, struct command_more *more)
 static int mark(struct request *r, const struct command_more *more,
                 enum command_mark how, struct err *err)
 {
-    struct buf command = {0};
-    int rc = 0;
-
-    if (meta_format(r->store->meta) >= META_FORMAT_MEND) {
-        COMMAND(&command, REPLICA_MARK, .bucket = bytes_of(r->bucket),
+    return PROPOSE(r->store->meta, err, REPLICA_MARK, .bucket = bytes_of(r->bucket),
                 .key = bytes_of(r->key), .site = more->replica.site,
                 .origin = more->replica.origin,
                 .modified_ms = more->replica.modified_ms, .mark = how);
-        rc = meta_propose_wait(r->store->meta, &command, NULL, err);
-    }
-    buf_free(&command);
-    return rc;
 }
 
 void s3_replica_erased(struct request *r, const struct command_more *more)
@@ -118,12 +103,8 @@ void s3_replica_expect(struct request *r, struct command_more *more)
     const struct link_question q = question_of(r, more);
     enum meta_fate fate = META_FATE_PRESENT;
     struct err err = {{0}};
-    int rc;
+    int rc = link_fate(r->store, &q, &fate, &err);
 
-    if (!is_upgraded(r)) {
-        return;
-    }
-    rc = link_fate(r->store, &q, &fate, &err);
     if (rc == 0 && fate != META_FATE_PRESENT && fate != META_FATE_ERASED &&
         fate != META_FATE_REMOVING) {
         rc = mark(r, more, MARK_EXPECTED, &err);
@@ -142,8 +123,7 @@ void s3_replica_check(struct request *r, struct command_more *more)
     int rc;
 
     (void)more;
-    if (!is_upgraded(r) ||
-        !request_param_u64(r, "token", 1, 1, INT64_MAX, &order.token)) {
+    if (!request_param_u64(r, "token", 1, 1, INT64_MAX, &order.token)) {
         return;
     }
     if (rules == NULL || request_header(r, REPLICA_LINK_HEADER) == NULL) {

@@ -61,7 +61,7 @@ bool s3_minio_take(struct request *r, const char *id, struct command_more *more)
             r, S3_InvalidArgument,
             "a replica needs a valid versionId and " MINIO_TIME);
     }
-    more->ordered = meta_format(r->store->meta) >= META_FORMAT_ORDER;
+    more->ordered = true;
     return s3_replica_judge_time(r, MINIO_TIME, ms);
 }
 

@@ -15,7 +15,6 @@
 
 #include "meta/tables/classes/command_away.h"
 
-#define META_FORMAT_AWAY_SLICES 12 /* the program's format (format.h) */
 #define DB_FORMAT_AWAY_SLICES 16   /* the first whose programs can read them */
 
 static inline bool away_slice_is(const struct meta_away *a)

@@ -30,7 +30,6 @@
 
 #include "meta/tables/classes/command_away.h"
 
-#define META_FORMAT_MOVE_REPAIR 9 /* the program's format (format.h) */
 #define META_FORMAT_WITH_RULES 13
 #define META_FORMAT_SILENT 14 /* for command_more.silent */
 

@@ -18,8 +18,6 @@
 
 #include "meta/tables/replication/command_link.h"
 
-#define META_FORMAT_FOLDERS 14
-
 /* The deepest folder that has a row of its own. One command deletes up to 1,000
  * versions, and each key can have 511 folders, which would take seconds. */
 #define META_FOLDER_DEPTH_MAX 32

@@ -60,9 +60,7 @@
 /* The format that brings parked and skipped changes, replicated bypasses of
  * governance mode, and buckets that are created with versioning. */
 #define META_FORMAT_BACKLOG 9
-#define META_FORMAT_REMOTE_CA 9 /* a remote may have a CA */
 #define META_FORMAT_ORDER 10    /* for command_more.ordered */
-#define META_FORMAT_MARKS 10    /* a remote's identity is recorded */
 #define META_FORMAT_BASIS 11    /* a write of a remote names what it has read */
 #define META_REMOTE_MARKS_MAX 256
 #define META_REMOTES_MAX 100

@@ -19,7 +19,6 @@
 #include "base/buf.h"
 #include "meta/command/command.h"
 
-#define META_FORMAT_SITES 8
 /* The maximum length of an item's name. It is enough for a prefix, a group name
  * and a user name together. */
 #define SITE_NAME_MAX 512

@@ -23,12 +23,8 @@ static int partition_has(struct meta *one, const char *bucket,
 int meta_folders_note(struct meta *one, const char *bucket, struct err *err)
 {
     bool notes = false;
-    int rc;
+    int rc = partition_has(one, bucket, "", &notes, err);
 
-    if (meta_format(one) < META_FORMAT_FOLDERS) {
-        return 0;
-    }
-    rc = partition_has(one, bucket, "", &notes, err);
     if (rc != 0 || notes) {
         return rc;
     }

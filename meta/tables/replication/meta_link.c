@@ -190,7 +190,6 @@ static int read_queue(struct meta_db *db, uint64_t id, struct meta_queue *l,
 int meta_links(struct meta *one, struct meta_link **out, size_t *count,
                struct err *err)
 {
-    bool can_scan = meta_format(one) >= META_FORMAT_LOCKS;
     struct meta_db *db;
     struct query q;
     int rc = meta_read_begin(one, &db, err);
@@ -203,14 +202,14 @@ int meta_links(struct meta *one, struct meta_link **out, size_t *count,
     q = sql_open(
         db, err,
         SQL("SELECT l.bucket, b.name, b.flags & ?1 <> 0,"
-            " ?4 AND b.flags & ?2 = ?2 AND (s.done IS 0"
+            " b.flags & ?2 = ?2 AND (s.done IS 0"
             " OR ifnull(s.policy, x'') <> ifnull(c.value, x''))"
             " FROM link l CROSS JOIN bucket b ON b.id = l.bucket"
             " LEFT JOIN rule_scan s ON s.bucket = b.id"
             " LEFT JOIN bucket_config c ON c.bucket = b.id AND c.kind = ?3"
             " ORDER BY b.name",
             U64(BUCKET_LINKED), U64(BUCKET_LINKED | BUCKET_LOCKED),
-            U64(META_CONFIG_STORE_POLICY), U64(can_scan)));
+            U64(META_CONFIG_STORE_POLICY)));
     rc = QUERY_ROWS(q, link_row, link_drop, out, count);
     for (size_t i = 0; rc == 0 && i < *count; i++) {
         struct meta_link *l = &(*out)[i];
@@ -583,9 +582,6 @@ int meta_share_names(struct meta *m, const char *bucket, uint64_t site,
 {
     int rc = 0;
 
-    if (meta_format(m) < META_FORMAT_IDS) {
-        return 0;
-    }
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
         rc = PROPOSE(meta_partition(m, i), err, BUCKET_SHARE,
                      .bucket = bytes_of(bucket), .site = site);

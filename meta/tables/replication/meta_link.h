@@ -181,8 +181,7 @@ int meta_replica_known(struct meta *m, const char *bucket, const char *key,
                        struct err *err);
 
 /* Ensures that future versions in @bucket get ids that are unique across sites.
- * To do so, it proposes BUCKET_SHARE to every partition. It does nothing if the
- * cluster's format (meta/format.h) is too old for that command. */
+ * To do so, it proposes BUCKET_SHARE to every partition. */
 int meta_share_names(struct meta *m, const char *bucket, uint64_t site,
                      struct err *err);
 

@@ -136,10 +136,7 @@ int away_replace_run(struct away_fetch *f, const struct meta_part *run,
     struct store_put *put = NULL;
     struct meta_content content;
     struct sse *sse = NULL;
-    int rc = meta_format(f->store->meta) >= META_FORMAT_MOVE_REPAIR
-                 ? make_sealer(f->store, f->o, &sse, err)
-                 : err_set(err, ERR_UNAVAILABLE,
-                           "its data is fetched when all servers are upgraded");
+    int rc = make_sealer(f->store, f->o, &sse, err);
 
     if (rc == 0) {
         rc = copy_run(f, from, sse, &put, &content, err);

@@ -63,10 +63,6 @@ int away_loss_set(struct store *store, const struct meta_away *a,
     struct meta *one = NULL;
     int rc = find_partition(store, a, &one, err);
 
-    if (loss == META_AWAY_DAMAGED &&
-        meta_format(store->meta) < META_FORMAT_DAMAGE) {
-        loss = META_AWAY_MISSING;
-    }
     rc = rc == 0 ? read_loss(one, a, &known, err) : rc;
     if (rc != 0 || loss == known ||
         (loss == META_AWAY_MISSING && known == META_AWAY_DAMAGED)) {

@@ -283,7 +283,7 @@ static bool may_join(const struct class_move *m, const struct sequence *q)
 {
     return m->plan->action == CLASS_MOVE && m->plan->to != NULL &&
            class_is_remote(m->plan->to) && q->count - q->next > 1 &&
-           !q->waits && meta_format(m->store->meta) >= META_FORMAT_AWAY_SLICES;
+           !q->waits;
 }
 
 static bool is_joinable(const struct meta_part *run,

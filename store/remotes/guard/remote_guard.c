@@ -285,8 +285,7 @@ static int judge_use(void *contact, struct remote_use u, struct err *err)
     if (rc == 0 && is_redated(c)) {
         return judge_contents(c, u, err);
     }
-    if (rc != 0 || c->recorded ||
-        meta_format(c->store->meta) < META_FORMAT_MARKS) {
+    if (rc != 0 || c->recorded) {
         return rc;
     }
     rc = remote_use_agrees(c->store, c->client, u, err);
@@ -305,8 +304,7 @@ static uint64_t naming_of(const struct contact *c,
         .protocol = remote_kind_of(c->seen.of[MARK_PROTOCOL]),
         .offered = !c->tried,
         .product = row->of[MARK_PRODUCT],
-        .old_sender = (c->linked && !c->recorded) ||
-                      meta_format(c->store->meta) < REMOTE_FORMAT_TRIALS};
+        .old_sender = c->linked && !c->recorded};
 
     if (row->of[MARK_NAMING] != 0) {
         return row->of[MARK_NAMING];

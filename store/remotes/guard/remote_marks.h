@@ -7,9 +7,6 @@
 
 #include "store/keys/remote.h"
 
-/* From this format on, no server drops the marks that 0.4.0 does not know. */
-#define REMOTE_FORMAT_TRIALS 11
-
 /* Returns true if some release has recorded @m after a contact. */
 bool remote_marks_exist(const struct remote_marks *m);
 /* Returns MARK_PROTOCOL, or what a row of 0.4.0 implies for it, or 0. */
@@ -30,7 +27,7 @@ struct remote_naming {
     enum remote_kind protocol;
     bool offered;     /* it was known without a trial, as 0.4.0 needed it */
     uint64_t product; /* the bucket's MARK_PRODUCT, or 0 */
-    bool old_sender;  /* an earlier release has linked to it, or still may */
+    bool old_sender;  /* an earlier release has linked to it */
 };
 /* A replica is found only by the protocol with which it was sent. So a bucket
  * that an earlier release has taken for plain S3 stays that. */

@@ -126,11 +126,7 @@ static int change(struct store *store, const char *bucket,
     const struct meta_record_change c = {
         .bucket = bucket, .kind = META_RECORD_CHECK, .change = fn, .arg = arg};
 
-    return meta_format(store->meta) >= META_FORMAT_MEND
-               ? meta_record_change(store->meta, &c, err)
-               : err_set(err, ERR_UNSUPPORTED,
-                         "upgrade all servers of the cluster before you check "
-                         "a link");
+    return meta_record_change(store->meta, &c, err);
 }
 
 struct start {
@@ -206,12 +202,8 @@ int link_check_require(struct store *store, const char *bucket,
                        uint64_t since_ms, bool receives, struct err *err)
 {
     bool empty = false;
-    int rc;
+    int rc = meta_bucket_is_empty(store->meta, bucket, &empty, err);
 
-    if (meta_format(store->meta) < LINK_FORMAT_REQUIRED) {
-        return 0;
-    }
-    rc = meta_bucket_is_empty(store->meta, bucket, &empty, err);
     if (rc != 0 || (empty && !receives)) {
         return rc;
     }
@@ -229,7 +221,7 @@ int link_check_new_link(struct store *store, const char *bucket,
     if (rc == 0 && !needed) {
         rc = meta_has_erasures(store->meta, bucket, &needed, err);
     }
-    return needed && meta_format(store->meta) >= META_FORMAT_MEND
+    return needed
                ? link_check_start(store, &order, NULL, err)
                : rc;
 }

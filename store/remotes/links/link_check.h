@@ -32,8 +32,6 @@ struct store;
 
 /* Well within the time for which a Godwit remembers removals. */
 #define LINK_CHECK_EVERY_MS ((uint64_t)86400000)
-/* From this format on, every leader starts a check that is required. */
-#define LINK_FORMAT_REQUIRED 12
 #define LINK_CHECK_DISABLED \
     "all rules of the link are disabled, so nothing can be compared"
 
@@ -126,8 +124,7 @@ struct link_check_order {
     uint64_t token;
 };
 /* Starts a check, in place of one that is running. Sets @out, which may be
- * NULL, to the new state. Returns ERR_UNSUPPORTED until all servers are
- * upgraded. */
+ * NULL, to the new state. */
 int link_check_start(struct store *store, const struct link_check_order *o,
                      struct link_check *out, struct err *err);
 /* Requires a check of a link that is new, or has changed its kind. The remote

@@ -661,8 +661,7 @@ static uint64_t checker_round(void *state)
 
     k->rest_ms = LOOK_MS;
     k->awaits_scan = false;
-    if (meta_format(k->store->meta) >= META_FORMAT_MEND &&
-        link_backlog_each(k->store, NULL, look_at, k, NULL) == 0) {
+    if (link_backlog_each(k->store, NULL, look_at, k, NULL) == 0) {
         forget_unseen(k, clock_mono_ms());
     }
     rest_ms = REST_PER_WORK * (clock_mono_ms() - began_ms);

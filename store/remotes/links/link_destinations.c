@@ -63,8 +63,7 @@ int link_destinations_note(struct store *store, const char *bucket,
     struct link_destinations all;
     int rc = link_destinations_get(store, bucket, &all, err);
 
-    if (rc == 0 && !link_destinations_have(&all, d.name) &&
-        meta_format(store->meta) >= META_FORMAT_MEND) {
+    if (rc == 0 && !link_destinations_have(&all, d.name)) {
         rc = meta_record_change(store->meta, &change, err);
     }
     link_destinations_free(&all);

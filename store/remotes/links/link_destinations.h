@@ -22,8 +22,7 @@ struct store;
 /* Returns "URL/BUCKET", which the caller frees. */
 char *link_destination_name(const char *url, const char *bucket);
 
-/* Notes that @bucket replicates by @rules to the store at @url. It does nothing
- * until all servers are upgraded. */
+/* Notes that @bucket replicates by @rules to the store at @url. */
 int link_destinations_note(struct store *store, const char *bucket,
                            const struct s3_replication *rules, const char *url,
                            struct err *err);

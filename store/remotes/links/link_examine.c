@@ -448,8 +448,7 @@ static int record(struct examination *x, size_t i, struct err *err)
     bool settled =
         !f->paused && (f->count == LINK_COMPARED || f->count == LINK_ENDED);
 
-    if ((f->traits.lacking ? !settled : !lacking) ||
-        meta_format(t->store->meta) < META_FORMAT_LACKING) {
+    if (f->traits.lacking ? !settled : !lacking) {
         return 0;
     }
     return PROPOSE(t->store->meta, err, REPLICA_LACKING,

@@ -29,7 +29,6 @@ bool link_result_waited_enough(const struct meta_owed *row)
 void link_result_command(const struct link_result *r, struct buf *out)
 {
     const struct meta_owed *row = r->row;
-    bool upgraded = r->format >= META_FORMAT_BACKLOG;
     char trouble[META_OWED_TROUBLE_MAX + 1];
     struct command_owed told = {
         .key = bytes_of(row->key),
@@ -37,14 +36,14 @@ void link_result_command(const struct link_result *r, struct buf *out)
         .number = row->number,
         .trouble = bytes_of("")};
 
-    if (r->rc == LINK_SKIPPED && upgraded) {
+    if (r->rc == LINK_SKIPPED) {
         COMMAND(out, OWED_SKIPPED, .bucket = bytes_of(r->bucket), .owed = told);
         return;
     }
     if (r->rc == LINK_PAUSED) {
         told.fails = row->fails;
         told.again_ms =
-            upgraded ? r->parked : clock_real_ms() + LINK_OUTAGE_AGAIN_MAX_MS;
+            r->parked;
     } else if (r->rc == LINK_LATER) {
         told.fails =
             row->fails + (link_result_waited_enough(row) ? 0 : ONE_LATER);

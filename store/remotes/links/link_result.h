@@ -22,7 +22,6 @@ struct link_result {
     const struct meta_owed *row;
     bool second;     /* the row is of the bucket's second queue */
     uint64_t parked; /* META_OWED_PARKED_BY of the rules that were applied */
-    uint32_t format; /* of the cluster */
     int rc;          /* of link_transfer */
     const struct err *err;
 };

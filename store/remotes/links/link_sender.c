@@ -78,7 +78,6 @@ struct lane {
     struct s3_replication rules;
     uint64_t digest;      /* of the rules and the remote: read_target */
     uint64_t revision;    /* of the catalogue when that was read */
-    uint32_t format;      /* of the cluster, likewise */
     uint64_t term, begun; /* others may have sent what is older */
     struct link_shared shared;
     /* Until this lane has put off a change itself, it ignores the delays of
@@ -137,7 +136,6 @@ static void tell(struct lane *l, const struct meta_owed *row, int rc,
         .row = row,
         .second = l->queue == META_QUEUE_SECOND,
         .parked = META_OWED_PARKED_BY(l->digest),
-        .format = meta_format(s->base.store->meta),
         .rc = rc,
         .err = err};
     struct buf command = {0};
@@ -426,7 +424,6 @@ static int follow_target(struct lane *l, bool linked, bool running,
                          struct err *err)
 {
     uint64_t revision = meta_access_revision(l->sender->base.store->meta);
-    uint32_t format = meta_format(l->sender->base.store->meta);
     struct target t;
     int rc;
 
@@ -436,7 +433,7 @@ static int follow_target(struct lane *l, bool linked, bool running,
         }
         return l->client != NULL ? ERR_BUSY : 0;
     }
-    if (l->client != NULL && l->revision == revision && l->format == format) {
+    if (l->client != NULL && l->revision == revision) {
         return 0;
     }
     rc = read_target(l, &t, err);
@@ -454,7 +451,6 @@ static int follow_target(struct lane *l, bool linked, bool running,
     }
     if (rc == 0) {
         l->revision = revision;
-        l->format = format;
     }
     target_free(&t);
     return rc;
@@ -477,8 +473,7 @@ static int walk(const struct lane *l, const struct meta_queue *q,
         .bucket = l->bucket,
         .id = s3_replication_walk(&l->rules, l->queue),
         .second = l->queue == META_QUEUE_SECOND,
-        .unsent = l->rules.changed && !l->rules.existing,
-        .history = meta_format(l->sender->base.store->meta) >= META_FORMAT_IDS};
+        .unsent = l->rules.changed && !l->rules.existing};
 
     if (w.second && w.id == 0 && q->walk != 0) {
         return link_walk_close(&w, err);

@@ -105,10 +105,6 @@ int link_read_version(const struct link_transfer *t, bool with_content,
     if (rc != 0 || !out->has_unqueued_lock) {
         return rc;
     }
-    if (meta_format(t->store->meta) < META_FORMAT_LOCKS) {
-        meta_lock_hide_rules(out);
-        return 0;
-    }
     meta_object_free(out);
     COMMAND(&command, OWED_LOCK, .bucket = bytes_of(t->bucket),
             .key = bytes_of(t->owed->key), .number = t->owed->version,

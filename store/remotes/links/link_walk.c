@@ -17,25 +17,21 @@ static int owe_page(const struct link_walk *w, const struct meta_list *page,
 {
     struct command_walked *items = mem_calloc(page->count + 1, sizeof *items);
     uint64_t id = w->id | (w->second ? META_OWED_SECOND : 0);
-    size_t n = 0;
     int rc;
 
     for (size_t i = 0; i < page->count; i++) {
         const struct meta_list_entry *e = &page->entries[i];
-        if (w->history || (e->is_latest && !e->is_marker)) {
-            items[n++] = (struct command_walked){bytes_of(e->name), e->version};
-        }
+        items[i] = (struct command_walked){bytes_of(e->name), e->version};
     }
     rc = propose_fields(
         w->part,
         w->unsent    ? COMMAND_OWED_UNSENT
-        : w->history ? COMMAND_OWED_HISTORY
-                     : COMMAND_OWED_WALK,
+        : COMMAND_OWED_HISTORY,
         &(struct command_owed_walk){.bucket = bytes_of(w->bucket),
                                     .id = id,
                                     .reached = bytes_of(reached),
                                     .end = end,
-                                    .items = COMMAND_LIST(items, n),
+                                    .items = COMMAND_LIST(items, page->count),
                                     .time_ms = clock_real_ms()},
         err);
     free(items);

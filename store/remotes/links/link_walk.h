@@ -20,7 +20,6 @@ struct link_walk {
     const char *bucket;
     uint64_t id;  /* s3_replication_walk */
     bool second;  /* it fills the bucket's second queue */
-    bool history; /* it also queues versions that are not current */
     bool unsent;  /* it queues only versions that earlier rules have skipped */
 };
 

@@ -5,7 +5,6 @@
 #include "base/clock.h"
 #include "base/json/json_write.h"
 #include "client/http_endpoint.h"
-#include "meta/format.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/moves/meta_move.h"
 #include "meta/tables/objects/meta_cursor.h"
@@ -41,13 +40,8 @@ static int check_address(struct store *store, const char *remote,
 static int read_record(struct store *store, const char *remote,
                        struct meta_migration *out, struct err *err)
 {
-    int rc;
+    int rc = meta_migration_get(store->meta, remote, out, err);
 
-    if (meta_format(store->meta) < format_of_command(COMMAND_MIGRATION_SET)) {
-        return err_set(err, ERR_PRECONDITION,
-                       "upgrade all servers first, or migrate step by step");
-    }
-    rc = meta_migration_get(store->meta, remote, out, err);
     if (rc != 0 || out->stage == META_MIGRATION_OPEN) {
         return rc;
     }

@@ -512,16 +512,6 @@ int move_request(struct store *store, const struct move_request *r,
 
     snprintf(note, sizeof note, "move/%.64s/%s%s", r->remote,
              move_verbs[r->verb], r->force ? "/force" : "");
-    if (r->verb == MOVE_DO_CATCH_UP &&
-        meta_format(store->meta) < MOVE_FORMAT_CUTOVER) {
-        return err_set(err, ERR_PRECONDITION,
-                       "upgrade all servers first, or use godwit move switch");
-    }
-    if (r->no_events && meta_format(store->meta) < META_FORMAT_SILENT) {
-        return err_set(
-            err, ERR_PRECONDITION,
-            "upgrade all servers before you turn off a move's events");
-    }
     if (rc == 0 && r->verb == MOVE_DO_START) {
         rc = prepare_start(store, &a, err);
     }

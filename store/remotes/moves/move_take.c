@@ -309,9 +309,8 @@ int move_take(const struct move_key *k, const struct move_pair *pair,
     CHECK(pair->standing != MOVE_IS_CHANGED);
     CHECK(pair->standing != MOVE_IS_DELETED);
     t.more.replica.stamp = k->page->erasures.next;
-    t.more.ordered = meta_format(t.store->meta) >= META_FORMAT_ORDER;
-    t.more.with_rules = k->page->has_copied_rules &&
-                        meta_format(t.store->meta) >= META_FORMAT_WITH_RULES;
+    t.more.ordered = true;
+    t.more.with_rules = k->page->has_copied_rules;
     if (rc == 0 && v != NULL) {
         rc = take_object(&t, pair->there, err);
     } else if (rc == 0) {

@@ -68,7 +68,7 @@ static int run(struct change *c)
 
     /* An upgraded site sends its own facts. The others need a witness, which
      * revokes no id, because the end of a name may be a rename. */
-    if (site_not_upgraded(c->state) != NULL && c->state->has_ledger) {
+    if (site_not_upgraded(c->state) != NULL) {
         revocation_add_option(&c->command, META_FORMAT_REVOCATIONS, c->now_ms);
     }
     rc = site_propose(c->store, &c->command, c->err);
@@ -360,7 +360,7 @@ static int create_bucket(struct change *c)
     if (rc == 0) {
         COMMAND(&c->command, BUCKET_CREATE, .bucket = bytes_of(c->name.at[0]),
                 .owner = bytes_of(owner), .time_ms = c->now_ms);
-        if (site_versions_new_buckets(c->store, c->state)) {
+        if (site_versions_new_buckets(c->state)) {
             command_add_more(&c->command, 0,
                              &(struct command_more){.versioned = true});
         }
@@ -499,9 +499,7 @@ static int put_setting(struct change *c, const struct meta_bucket *bucket,
     }
     COMMAND(&c->command, BUCKET_CONFIG, .bucket = bytes_of(bucket->name),
             .kind = kind, .value = bytes_at(c->bytes, c->len));
-    if (meta_format(c->store->meta) >= META_FORMAT_REPLACES) {
-        command_config_replaces(&c->command, bytes_at(now->value, now->len));
-    }
+    command_config_replaces(&c->command, bytes_at(now->value, now->len));
     return run(c);
 }
 
@@ -658,7 +656,7 @@ static int put_new_remote(struct store *store, const struct site *own,
                                       .secret_len = sealed.len,
                                       .users = (char *)"",
                                       .ca = (char *)ca};
-        remote_put_command(store, &none, &r, store_date_ms(store), command);
+        remote_put_command(&none, &r, store_date_ms(store), command);
     }
     buf_free(&sealed);
     free(key);
@@ -667,19 +665,18 @@ static int put_new_remote(struct store *store, const struct site *own,
 
 /* Without a note, a remote keeps what an operator may have given it. */
 static void update_remote(struct store *store, const struct meta_remote *old,
-                          const struct site *site, const struct site_item *ca,
-                          struct buf *command)
+                          const struct site *site, struct buf *command)
 {
     struct meta_remote remote = *old;
 
     if (site->moved) {
         remote.url = (char *)site->url;
     }
-    if (ca != NULL) {
-        remote.ca = (char *)site_text(ca);
+    if (site->ca != NULL) {
+        remote.ca = (char *)site_text(site->ca);
     }
     if (strcmp(remote.url, old->url) != 0 || strcmp(remote.ca, old->ca) != 0) {
-        remote_put_command(store, old, &remote, store_date_ms(store), command);
+        remote_put_command(old, &remote, store_date_ms(store), command);
     }
 }
 
@@ -707,20 +704,17 @@ int site_set_remote(struct store *store, const struct site *own,
                     const struct site *site, struct err *err)
 {
     char *name = mem_printf(SITE_REMOTE_PREFIX "%s", site->id);
-    /* Until all servers are upgraded, they all trust the system's CAs. */
-    const struct site_item *ca =
-        meta_format(store->meta) >= META_FORMAT_REMOTE_CA ? site->ca : NULL;
     struct meta_remote remote = {.name = NULL};
     struct buf command = {0};
     int rc = meta_remote_get(store->meta, name, &remote, err);
 
     if (rc == ERR_NOT_FOUND && own != NULL) {
-        rc = put_new_remote(store, own, site, name, site_text(ca), &command,
+        rc = put_new_remote(store, own, site, name, site_text(site->ca), &command,
                             err);
     } else if (rc == 0 && own == NULL) {
         COMMAND(&command, REMOTE_REMOVE, .name = bytes_of(name));
     } else if (rc == 0) {
-        update_remote(store, &remote, site, ca, &command);
+        update_remote(store, &remote, site, &command);
     }
     if (command.len > 0) {
         rc = site_propose(store, &command, err);

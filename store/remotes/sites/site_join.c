@@ -118,10 +118,6 @@ static int read_fit(struct store *store, struct site_state *s, struct err *err)
 {
     int rc;
 
-    if (meta_format(store->meta) < META_FORMAT_SITES) {
-        return err_set(err, ERR_PRECONDITION,
-                       "all servers of the cluster must be upgraded first");
-    }
     access_keep_root(store);
     rc = read_settled(store, s, err);
     if (rc == 0 && s->locked) {
@@ -223,7 +219,7 @@ int site_invite(struct store *store, const void *p, size_t len, struct err *err)
         items.list[0].value.len == 0 || !site_read(&items.list[0], &site)) {
         rc = err_set(err, ERR_BAD_INPUT, NOT_ONE_SITE);
     } else {
-        rc = remote_read_ca(store, "own_ca",
+        rc = remote_read_ca("own_ca",
                             site_text(items.count > 1 ? &items.list[1] : NULL),
                             site.url, &ca, err);
         rc = rc == 0 ? reach(store, &site, (const char *)ca.data, err) : rc;
@@ -499,8 +495,7 @@ static int merge_ledgers(struct joining *j, struct err *err)
     int rc = 0;
 
     site_own_cluster(j->store, own);
-    j->returns = j->here.has_ledger && (site_ledger_knows(&j->there, own) ||
-                                        site_ledger_knows(here, j->cluster));
+    j->returns = site_ledger_knows(&j->there, own) || site_ledger_knows(here, j->cluster);
     if (j->returns) {
         site_renames_join(here, &j->there, &j->first, &j->renamed);
     }
@@ -687,9 +682,7 @@ static int enter(struct joining *j, struct err *err)
                                       j->cluster, &j->here.present, &j->there};
         site_erasures_take(&r, j->asked.erasures_missed);
     }
-    if (j->here.has_ledger) {
-        site_rotation_mark(&j->there, own.id, own.stamp, &j->first);
-    }
+    site_rotation_mark(&j->there, own.id, own.stamp, &j->first);
     if (rc == 0) {
         rc = store_at_once(j->store, &j->first, err);
     }

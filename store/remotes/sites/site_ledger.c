@@ -93,16 +93,11 @@ enum site_verdict site_ledger_judge(const struct site_state *s,
                                     const struct site_item *present,
                                     uint64_t *revoked_ms)
 {
-    const struct site_item *here, *there;
-    bool present_holds, stored_holds;
+    const struct site_item *here = against_present(s, present);
+    const struct site_item *there = against_stored(s, stored);
+    bool present_holds = present != NULL && here == NULL;
+    bool stored_holds = site_exists(stored) && there == NULL;
 
-    if (!s->has_ledger) {
-        return SITE_NO_VERDICT;
-    }
-    here = against_present(s, present);
-    there = against_stored(s, stored);
-    present_holds = present != NULL && here == NULL;
-    stored_holds = site_exists(stored) && there == NULL;
     if (here == NULL && there == NULL) {
         /* A cluster that is joined has yet to record what it has. */
         bool outdated = stored_holds && stored->seen == 0 &&
@@ -148,9 +143,6 @@ bool site_ledger_knows(const struct site_items *items, const char *cluster)
 
 void site_ledger_unmerged(const struct site_state *s, struct site_items *out)
 {
-    if (!s->has_ledger) {
-        return;
-    }
     site_ledger_news(&s->stored, &s->present, out);
     for (size_t i = 0; i < s->site_count; i++) {
         const struct site *site = &s->sites[i];

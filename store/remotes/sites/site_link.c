@@ -113,9 +113,9 @@ static int set_config(struct store *store, const char *bucket,
                    .kind = kind, .value = bytes_at(value, len));
 }
 
-bool site_versions_new_buckets(struct store *store, const struct site_state *s)
+bool site_versions_new_buckets(const struct site_state *s)
 {
-    return s->next != NULL && meta_format(store->meta) >= META_FORMAT_BACKLOG;
+    return s->next != NULL;
 }
 
 int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
@@ -145,7 +145,7 @@ static int order_checks(struct store *store, const char *bucket,
         return rc;
     }
     rc = meta_has_erasures(store->meta, bucket, &erased, err);
-    return erased && meta_format(store->meta) >= META_FORMAT_MEND
+    return erased
                ? link_check_start(store, &order, NULL, err)
                : rc;
 }

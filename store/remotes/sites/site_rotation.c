@@ -119,8 +119,7 @@ static size_t count_open(struct store *store, const struct site_state *s)
 
 static bool is_unmarked(const struct site_state *s)
 {
-    return s->has_ledger &&
-           site_find_note(&s->stored, SITE_ABLE, s->own->id) == NULL;
+    return site_find_note(&s->stored, SITE_ABLE, s->own->id) == NULL;
 }
 
 static bool needs_secret(const struct site_state *s)
@@ -182,7 +181,7 @@ static int try_and_save(struct store *store, struct job *job,
     if (rc != 0) {
         return rc;
     }
-    remote_put_command(store, old, remote, store_date_ms(store), &command);
+    remote_put_command(old, remote, store_date_ms(store), &command);
     return site_propose(store, &command, err);
 }
 

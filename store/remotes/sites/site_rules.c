@@ -158,24 +158,11 @@ static int check_alike(const struct site_items *a, const struct site_items *b,
     return 0;
 }
 
-static int check_upgraded(struct store *store, struct err *err)
-{
-    if (meta_format(store->meta) < SITE_FORMAT_RULES) {
-        return err_set(err, ERR_PRECONDITION,
-                       "all servers of the cluster must be upgraded before it "
-                       "can share rules");
-    }
-    return 0;
-}
-
 int site_rules_offer(struct store *store, struct buf *out, struct err *err)
 {
     struct site_state s = {.own = NULL};
-    int rc = check_upgraded(store, err);
+    int rc = site_state_read(store, true, &s, err);
 
-    if (rc == 0) {
-        rc = site_state_read(store, true, &s, err);
-    }
     for (size_t i = 0; i < s.present.count && rc == 0; i++) {
         enum site_kind kind = site_kind_of(s.present.list[i].name);
         if (kind == SITE_BUCKET || kind == SITE_RULES) {
@@ -282,11 +269,8 @@ static int check_group(struct store *store, const struct site_state *s,
 int site_rules_share(struct store *store, struct buf *lines, struct err *err)
 {
     struct site_state s = {.own = NULL};
-    int rc = check_upgraded(store, err);
+    int rc = site_state_read(store, false, &s, err);
 
-    if (rc == 0) {
-        rc = site_state_read(store, false, &s, err);
-    }
     if (rc == 0 && !site_rules_are_shared(&s.stored)) {
         rc = check_group(store, &s, lines, err);
     }
@@ -312,14 +296,14 @@ int site_rules_join(struct store *store, const struct site_state *here,
                     struct site_items *first, struct err *err)
 {
     struct site_items theirs = {.count = 0};
-    int rc = check_upgraded(store, err);
+    int rc = 0;
 
     if (is_group(there) && !site_rules_are_shared(there)) {
         return err_set(err, ERR_PRECONDITION,
                        "the site group does not share rules yet; first run "
                        "godwit site share-rules at one of its sites");
     }
-    if (rc == 0 && fetch(client, &theirs, err) != 0) {
+    if (fetch(client, &theirs, err) != 0) {
         rc = err_wrap(err, ERR_PRECONDITION, "the other cluster");
     }
     if (rc == 0) {

@@ -13,7 +13,6 @@
 
 #include "store/remotes/sites/site_state.h"
 
-#define SITE_FORMAT_RULES 12
 #define SITE_RULES_PATH "/-/site/rules"
 
 /* ---- pure ---- */

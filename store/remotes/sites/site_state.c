@@ -222,7 +222,7 @@ static void read_sites(const struct store *store, struct site_state *s)
             continue;
         }
         s->own = &s->sites[i];
-        s->sites[i].upgraded = s->has_ledger;
+        s->sites[i].upgraded = true;
         for (size_t n = 1; n < s->site_count; n++) {
             const struct site *other = &s->sites[(i + n) % s->site_count];
             if (other->member) {
@@ -240,7 +240,6 @@ int site_state_read(struct store *store, bool always, struct site_state *out,
     if (rc == 0 && (always || out->stored.count > 0)) {
         rc = meta_site_present(store->meta, &out->present, err);
     }
-    out->has_ledger = meta_format(store->meta) >= META_FORMAT_REVOCATIONS;
     site_secrets_unlock(store, out);
     read_sites(store, out);
     site_export(store, &out->stored, &out->present);

@@ -150,7 +150,6 @@ struct site_state {
     /* This server cannot decrypt a stored item (site_secret.h), so it must not
      * compare, apply or send any. */
     bool locked;
-    bool has_ledger; /* all servers here keep it (site_ledger.h) */
     /* The job sets this for its first comparison. A change that it finds then
      * is no new one, and may be the work of a restore. */
     bool is_first;
@@ -284,7 +283,7 @@ int site_catch_up(struct store *store, const struct site_state *s,
 
 /* Returns true if new buckets are created with versioning, because this cluster
  * is in the site group @s. */
-bool site_versions_new_buckets(struct store *store, const struct site_state *s);
+bool site_versions_new_buckets(const struct site_state *s);
 /* Enables the versioning of @bucket, if it is not enabled yet. */
 int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
                        struct err *err);

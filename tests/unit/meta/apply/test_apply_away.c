@@ -386,7 +386,7 @@ static void a_repair_is_that_of_the_golden_file(void **state)
     COMMAND(&all, MOVE_REPAIR, .place = p, .check = bytes_of("salt"),
             .proven = true);
     assert_int_equal(command_decode(all.data, all.len, &c, NULL), 0);
-    assert_int_equal(c.format, META_FORMAT_MOVE_REPAIR);
+    assert_int_equal(c.format, 9);
     assert_true(c.as_MOVE_REPAIR.proven && c.as_MOVE_REPAIR.place.part == 7);
     for (size_t len = 0; len < all.len; len++) {
         assert_int_not_equal(command_decode(all.data, len, &c, NULL), 0);

@@ -66,7 +66,7 @@ static void be_rival(struct race *r, const struct meta_remote *stored)
     struct buf command = {0};
 
     snprintf(region, sizeof region, "%u", r->attempts);
-    remote_put_command(&r->store, stored, &remote, 1, &command);
+    remote_put_command(stored, &remote, 1, &command);
     assert_int_equal(propose_and_free(r->store.meta, &command, NULL), 0);
 }
 
