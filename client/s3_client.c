@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
+#include "client/peer_release.h"
 #include "client/s3_address.h"
 #include "client/s3_head.h"
 #include "client/s3_internal.h"
@@ -204,6 +205,8 @@ static struct s3_peer peer_of(const struct http_response *r)
                            .is_device = s3_head_is_device(r)};
 
     text_parse_http_date(http_response_text(r, "date"), &peer.time_ms);
+    snprintf(peer.release, sizeof peer.release, "%s",
+             http_response_text(r, PEER_RELEASE_HEADER));
     return peer;
 }
 
@@ -633,7 +636,8 @@ static int exchange(struct s3_client *c, struct s3_call *k,
     sign(c, k, &to, headers, n, now_ms, &authorization);
     headers[n++] =
         (struct http_header){"authorization", (char *)authorization.data};
-    headers[n++] = (struct http_header){"user-agent", "godwit/" GODWIT_VERSION};
+    headers[n++] =
+        (struct http_header){"user-agent", PEER_RELEASE_AGENT GODWIT_VERSION};
     if (k->accepts_gzip) { /* unsigned, because Google's front end edits it */
         headers[n++] = (struct http_header){"accept-encoding", "gzip"};
     }
@@ -816,8 +820,8 @@ static bool expects_document(const struct s3_call *k)
     return strcmp(k->method, "DELETE") == 0 || (gets && k->key == NULL);
 }
 
-int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
-            struct err *err)
+int s3_call_unchecked(struct s3_client *c, struct s3_call *k,
+                      struct http_response *r, struct err *err)
 {
     struct body_headers h = {.plain = atomic_load(&c->no_checksums)};
     struct s3_body held = {0};

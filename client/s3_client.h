@@ -76,6 +76,13 @@ void s3_client_free(struct s3_client *c); /* wipes */
 /* Aborts running and future requests, like http_client_break. */
 void s3_client_break(struct s3_client *c);
 
+/* Fails if the server is a Godwit that is too old (peer_release.h), or cannot
+ * be reached. Each of Godwit's own requests does this by itself, so call it
+ * only if a change by plain S3 precedes such a request. The refusal is
+ * ERR_UNAVAILABLE for the client of a remote, and else ERR_PRECONDITION. */
+[[nodiscard]] int s3_client_validate_release(struct s3_client *c,
+                                             struct err *err);
+
 /* One attempt at a request. */
 struct s3_exchange {
     const char *bucket, *key; /* each may be NULL */

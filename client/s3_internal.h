@@ -35,6 +35,8 @@ struct s3_client {
     atomic_bool soft_deletes; /* see s3_abilities_may_soft_delete */
     atomic_bool virtual_hosts; /* it has refused a bucket's name in the path */
     atomic_bool takes_paths;   /* it has accepted one */
+    /* From when on the server's release must be checked (s3_release.c). */
+    _Atomic uint64_t release_due_ms;
 };
 
 struct s3_call {
@@ -80,6 +82,10 @@ void s3_call_about(struct s3_call *k, const struct s3_put *p);
  * @r must be freed after success. */
 int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
             struct err *err);
+
+/* As s3_call, but whatever the server's release is (peer_release.h). */
+[[nodiscard]] int s3_call_unchecked(struct s3_client *c, struct s3_call *k,
+                                    struct http_response *r, struct err *err);
 
 /* As s3_call when nothing of the answer matters. */
 int s3_call_plain(struct s3_client *c, struct s3_call *k, struct err *err);

@@ -23,7 +23,7 @@ bool s3_trial_is_refusal(int rc)
 }
 
 /* Godwit's own headers pass a proxy. Server is only a hint: it spares a trial,
- * and before 0.4.0 a Godwit had nothing else in most answers. */
+ * and shows that a release before 0.4.0 is a Godwit, which is then refused. */
 enum remote_kind s3_trial_offer(const struct http_response *r)
 {
     const char *hint = http_response_text(r, "server");

@@ -44,6 +44,7 @@ struct s3_peer {
     enum remote_kind offer;
     bool is_device;   /* a device's agent, which passes objects on */
     uint64_t time_ms; /* its clock, or 0 */
+    char release[32]; /* a Godwit's PEER_RELEASE_HEADER, or "" */
 };
 /* Like s3_client_head_bucket, and fills @peer if there is any answer. */
 int s3_client_greet(struct s3_client *c, const char *bucket,

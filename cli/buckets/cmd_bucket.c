@@ -223,13 +223,17 @@ static int set(const struct options *o, const struct bucket *b,
 {
     struct answer stored = {0};
     const char *still_public = NULL;
-    int rc = bucket_wishes_check(b, wishes, err);
+    bool shows = sets_any(o) || o->common.json;
+    int rc = shows ? s3_client_validate_release(b->client, err) : 0;
 
+    if (rc == 0) {
+        rc = bucket_wishes_check(b, wishes, err);
+    }
     if (rc == 0) {
         rc = is_new ? make(o, b, wishes, &stored, err)
                     : change(o, b, wishes, &still_public, &stored, err);
     }
-    if (rc == 0 && (sets_any(o) || o->common.json)) {
+    if (rc == 0 && shows) {
         rc = show(o, b, true, &stored, err);
     }
     if (rc == 0 && still_public != NULL) {

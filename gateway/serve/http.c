@@ -23,6 +23,7 @@
 #include "base/monitor/metrics.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "client/peer_release.h"
 #include "cluster/spread.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/access/edge_auth.h"
@@ -40,6 +41,7 @@
 #include "gateway/serve/http_internal.h"
 #include "gateway/serve/http_message.h"
 #include "gateway/serve/trace_line.h"
+#include "meta/format.h"
 #include "meta/meta_current.h"
 #include "store/documents/replica_name.h"
 #include "store/identity/access.h"
@@ -212,6 +214,7 @@ static void add_identity(struct request *r, add_header add, void *arg)
 
     snprintf(text, sizeof text, "%llu", id);
     add(arg, REPLICA_STORE_HEADER, text);
+    add(arg, PEER_RELEASE_HEADER, format_program());
     if (standing_is_drill()) {
         add(arg, REPLICA_DRILL_HEADER, "1");
     }
@@ -253,7 +256,7 @@ static void add_headers(struct request *r, add_header add, void *arg)
         add(arg, "x-amz-request-id", r->id);
         add(arg, "Server", "Godwit");
     }
-    if (agent != NULL && text_starts(agent, "godwit/")) {
+    if (agent != NULL && text_starts(agent, PEER_RELEASE_AGENT)) {
         add_identity(r, add, arg);
     }
     if (r->at == REQUEST_ENDING || atomic_load(&r->store->leaving) ||

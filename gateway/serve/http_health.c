@@ -56,7 +56,7 @@ static bool is_own_failure(const struct request *r)
 {
     return (r->error == S3_InternalError ||
             r->error == S3_ServiceUnavailable) &&
-           !atomic_load(&r->reads_remote);
+           !atomic_load(&r->reads_remote) && !http_caller_is_too_old(r);
 }
 
 void http_health_note_start(struct request *r)

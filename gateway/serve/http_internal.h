@@ -74,6 +74,12 @@ void http_open_listeners(struct http *h);
 /* Hands a device's request, whose body has come, to a worker. */
 void http_start_for_device(struct request *r);
 
+/* ---- http_release.c ---- */
+
+[[nodiscard]] bool http_caller_is_too_old(const struct request *r);
+/* Returns false, after an error reply, if that is so. */
+[[nodiscard]] bool http_validate_release(struct request *r);
+
 /* ---- http_health.c ---- */
 
 /* Call these once the operation is known, at each tick, and after the reply. */

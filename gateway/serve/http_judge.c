@@ -309,13 +309,18 @@ static bool route_admin(struct request *r)
            reply_refuse(r, known ? S3_MethodNotAllowed : S3_NotFound, NULL);
 }
 
+static bool authenticate(struct request *r)
+{
+    return s3_authenticate(r) && http_validate_release(r);
+}
+
 static bool judge_admin(struct request *r)
 {
     if (s3_op_has(r->op, ROUTE_DEVICE)) {
         return edge_judge(r);
     }
     return s3_op_has(r->op, ROUTE_PUBLIC) ||
-           (s3_authenticate(r) && s3_authorize(r));
+           (authenticate(r) && s3_authorize(r));
 }
 
 /* MinIO replicates only to a store that is live. Set-ups for MinIO take that
@@ -627,7 +632,7 @@ bool http_judge_headers(struct request *r)
     } else if (sts_is(r)) { /* its signature is of its body */
         r->op = iam_is(r) ? S3_OP_Iam : S3_OP_Sts;
         r->auth.payload = SIGV4_PAYLOAD_UNSIGNED;
-    } else if (!s3_extension_check(r) || !s3_authenticate(r) ||
+    } else if (!s3_extension_check(r) || !authenticate(r) ||
                (!control && !route(r))) {
         return false;
     }

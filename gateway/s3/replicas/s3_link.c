@@ -11,6 +11,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "client/http_client.h"
+#include "client/peer_release.h"
 #include "gateway/access/s3_task.h"
 #include "gateway/http/request.h"
 #include "meta/tables/objects/meta_cursor.h"
@@ -146,7 +147,7 @@ static bool find_way_back(struct linking *l)
 {
     struct store *store = l->request->store;
     struct meta_remote *list = NULL;
-    struct err untrusted = {{0}};
+    struct err unusable = {{0}};
     size_t count = 0;
     bool found = false;
 
@@ -161,15 +162,16 @@ static bool find_way_back(struct linking *l)
             there.site == l->back) {
             found = true;
             redirect(l, list[i].name);
-        } else if (strstr(err.text, HTTP_BAD_CERTIFICATE) != NULL) {
-            err_set(&untrusted, ERR_UNAVAILABLE,
+        } else if (strstr(err.text, HTTP_BAD_CERTIFICATE) != NULL ||
+                   strstr(err.text, PEER_RELEASE_TOO_OLD) != NULL) {
+            err_set(&unusable, ERR_UNAVAILABLE,
                     "on the destination store, no remote leads back: %s",
                     err.text);
         }
     }
     meta_remotes_free(list, count);
-    if (!found && untrusted.text[0] != '\0') {
-        return refuse(l, untrusted.text);
+    if (!found && unusable.text[0] != '\0') {
+        return refuse(l, unusable.text);
     }
     if (!found) {
         return refuse(

@@ -92,6 +92,19 @@ static int try_listing(struct s3_client *client, const char *bucket,
     return rc == ERR_DENIED ? 0 : rc; /* the key may list only its own prefix */
 }
 
+/* No link is made that could only wait. */
+static int validate_release(struct s3_client *client, const char *bucket,
+                            struct err *err)
+{
+    struct remote_marks known;
+    int rc = remote_guard_marks(client, bucket, &known, err);
+
+    if (rc != 0 || known.of[MARK_PROTOCOL] != MARK_OF(REMOTE_GODWIT)) {
+        return rc;
+    }
+    return s3_client_validate_release(client, err);
+}
+
 int remote_try_bucket(struct store *store, const struct meta_remote *r,
                       const char *bucket, struct remote_bucket *out,
                       struct err *err)
@@ -110,6 +123,8 @@ int remote_try_bucket(struct store *store, const struct meta_remote *r,
                      "Destination bucket must have versioning enabled.");
     } else if (rc == 0 && out->naming == REMOTE_PLAIN) {
         rc = try_listing(client, bucket, err);
+    } else if (rc == 0) {
+        rc = validate_release(client, bucket, err);
     }
     s3_client_free(client);
     return rc;
@@ -128,7 +143,10 @@ int remote_prepare_bucket(struct store *store, const struct meta_remote *r,
     }
     rc = remote_ask_bucket(client, bucket, &there, err);
     *created = rc == ERR_NO_BUCKET;
-    if (*created) {
+    if (rc == 0 || *created) {
+        rc = validate_release(client, bucket, err);
+    }
+    if (rc == 0 && *created) {
         rc = s3_client_create_bucket(client, bucket, locked, err);
     }
     if (rc == 0 && !there.versioned) {

@@ -42,7 +42,7 @@ class Other(disguises.Plain):
             reply = self.t.raw.request(request.command, request.bucket, request.key or None, query=request.query,
                                        headers=headers, body=request.body)
             shown = {name.lower(): value for name, value in reply.headers.items()
-                     if not name.lower().startswith(disguises.HIDDEN)}
+                     if not name.lower().startswith(disguises.Plain.hidden)}
             return reply.status, self.edit(request, shown, reply.body), shown
         request.forward = forward
 

@@ -13,8 +13,6 @@ from urllib.parse import parse_qsl
 
 from rig.s3.s3http import connection_to
 
-HIDDEN = ("x-godwit-", "server", "x-amz-request-id", "transfer-encoding", "connection")
-
 
 def error(status, code, message=""):
     return status, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
@@ -32,7 +30,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         line.request(self.command, self.path, self.body, dict(self.headers))
         reply = line.getresponse()
         headers = {name.lower(): value for name, value in reply.getheaders()
-                   if not name.lower().startswith(HIDDEN)}
+                   if not name.lower().startswith(self.server.hidden)}
         body = self.server.edit(self, headers, reply.read())
         line.close()
         return reply.status, body, headers
@@ -60,6 +58,7 @@ class Plain(http.server.ThreadingHTTPServer):
     """A store that sends neither a name nor request ids. behind: the Godwit's port."""
 
     request_queue_size = 128
+    hidden = ("x-godwit-", "server", "x-amz-request-id", "transfer-encoding", "connection")
     headers = {}
 
     def __init__(self, behind):
