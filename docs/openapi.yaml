@@ -1373,7 +1373,7 @@ paths:
                   cluster: {type: string}
                   digest: {type: integer, description: "Equal at sites that know the same changes"}
                   shares_rules: {type: boolean}
-                  can_block_sse_c: {type: boolean, description: "False while a server of this site is too old to enforce BlockedEncryptionTypes"}
+                  can_block_sse_c: {type: boolean, description: "Always true"}
                   owed: {type: integer, description: "Changes that this cluster has yet to send or apply"}
                   unchecked: {type: integer, description: "Buckets whose link to the other sites is yet to be made or checked"}
                   trouble: {type: string}
@@ -1500,7 +1500,6 @@ paths:
       tags: [buckets]
       summary: "Between sites: everything that the group shares, with secret keys"
       parameters:
-        - {name: rules, in: query, description: "The joining cluster can share rules", schema: {type: boolean}}
         - {name: stored, in: query, description: "For a site of the group that catches up, and not for a join", schema: {type: boolean}}
       responses:
         "200":

@@ -12,8 +12,6 @@
 #include "cli/remotes/remote_ca.h"
 #include "cli/remotes/remote_secret.h"
 
-#define DEFAULT_REGION "us-east-1"
-
 struct options {
     struct cli_options common;
     char *url;
@@ -32,7 +30,7 @@ static const struct config_row table[] = {
     CLI_TEXT("url", url, "URL", "add: the store, https://HOST[:PORT]."),
     CLI_TEXT("remote-region", region, "NAME",
              "add: the region used to sign requests to the other store. A new "
-             "remote has " DEFAULT_REGION "."),
+             "remote has us-east-1."),
     CLI_TEXT("access-key", access_key, "KEY",
              "add: the access key for the other store."),
     CLI_TEXT("secret-key-file", secret_file, "FILE",
@@ -79,24 +77,17 @@ static void print_remotes(const struct json_node *json)
     }
 }
 
-static int show_ca(const struct options *o, const char *name,
-                   const struct json_node *json, struct err *err)
+static void show_ca(const struct options *o, const char *name,
+                    const struct json_node *json)
 {
-    bool has_ca = answer_list(json, "ca?")->count > 0;
-
-    if (has_ca && !o->common.json) {
+    if (answer_list(json, "ca?")->count > 0 && !o->common.json) {
         printf("For %s, the servers %s only this CA:\n", name,
                o->remote_ca != NULL ? "trust" : "still trust");
         remote_ca_show(json);
-    } else if (!has_ca && o->remote_ca != NULL) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "--remote-ca: the server has stored the remote without "
-                       "its CA; upgrade the server, and repeat the command");
     }
-    return 0;
 }
 
-static int post(const struct options *o, const char *name, const char *region,
+static int post(const struct options *o, const char *name,
                 const struct buf *secret, struct answer *a, struct err *err)
 {
     struct buf body = {0};
@@ -105,10 +96,11 @@ static int post(const struct options *o, const char *name, const char *region,
 
     if (rc == 0) {
         cli_write_texts(
-            &w, STRINGS("ca", o->system_ca ? "" : NULL, "name", name, "url",
-                        o->url, "region", region, "access_key", o->access_key,
-                        "secret", (const char *)secret->data, "users", o->users,
-                        "accept", o->accept, "assume", o->assume));
+            &w,
+            STRINGS("ca", o->system_ca ? "" : NULL, "name", name, "url", o->url,
+                    "region", o->region, "access_key", o->access_key, "secret",
+                    (const char *)secret->data, "users", o->users, "accept",
+                    o->accept, "assume", o->assume));
         json_write_finish(&w);
         rc = cli_post(&o->common, "/-/remotes", NULL, &body, a, err);
     }
@@ -127,12 +119,7 @@ static int add(const struct options *o, const char *name, struct err *err)
         rc = remote_secret_read(o->secret_file, &secret, err);
     }
     if (rc == 0) {
-        rc = post(o, name, o->region, &secret, &a, err);
-    }
-    /* Servers up to 0.4.0 need a region in every request. */
-    if (rc != 0 && o->region == NULL &&
-        strstr(err->text, "region: must have") != NULL) {
-        rc = post(o, name, DEFAULT_REGION, &secret, &a, err);
+        rc = post(o, name, &secret, &a, err);
     }
     if (rc != 0 &&
         ((o->url == NULL && strstr(err->text, "url: must have") != NULL) ||
@@ -140,7 +127,9 @@ static int add(const struct options *o, const char *name, struct err *err)
           strstr(err->text, "access_key: must have") != NULL))) {
         rc = err_set(err, ERR_BAD_INPUT, "--url and --access-key are needed");
     }
-    rc = rc == 0 ? show_ca(o, name, a.root, err) : rc;
+    if (rc == 0) {
+        show_ca(o, name, a.root);
+    }
     if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         const char *store = answer_text(a.root, "store");
         const char *users = answer_text(a.root, "users?");

@@ -114,21 +114,6 @@ static void print_sharing(const struct json_node *json)
         "everywhere when godwit site ls shows all sites as synced.");
 }
 
-/* An earlier release would ignore the option, and join without it. */
-static int check_can_share(const struct options *o, struct err *err)
-{
-    struct answer a = {0};
-    int rc = cli_ask(&o->common, "GET", SITE_PATH, STRINGS("alone", "true"), &a,
-                     err);
-
-    if (rc == 0 && json_at(a.root, "shares_rules") == NULL) {
-        rc = err_set(err, ERR_UNSUPPORTED,
-                     "--share-rules: upgrade the server first");
-    }
-    answer_free(&a);
-    return rc;
-}
-
 static int join(const struct options *o, const char *url, struct err *err)
 {
     struct cli_options patient = o->common;
@@ -142,10 +127,6 @@ static int join(const struct options *o, const char *url, struct err *err)
     }
     if (patient.answer_timeout_ms == 0) {
         patient.answer_timeout_ms = JOIN_TIMEOUT_MS;
-    }
-    rc = o->share_rules ? check_can_share(o, err) : 0;
-    if (rc != 0) {
-        return rc;
     }
     endpoint = cli_admin_endpoint(&o->common);
     w = json_write_start(&body);

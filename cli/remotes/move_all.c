@@ -49,15 +49,8 @@ struct migration {
 
 static int read_state(struct migration *m, struct err *err)
 {
-    int rc = answer_ask(m->client, "GET", "/-/moves",
-                        STRINGS("migration", m->remote), &m->now, err);
-
-    if (rc == 0 && answer_at(m->now.root, "migration?") == NULL) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "the server cannot record a migration; upgrade it, or "
-                       "migrate step by step");
-    }
-    return rc;
+    return answer_ask(m->client, "GET", "/-/moves",
+                      STRINGS("migration", m->remote), &m->now, err);
 }
 
 static struct move_all_facts facts_of(const struct migration *m)

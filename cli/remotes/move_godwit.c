@@ -225,8 +225,7 @@ int move_godwit_bring(struct old_godwit *old, const struct move_bucket *b,
     if (rc != 0 && how.copies) {
         return err_wrap(err, rc, "its rules were not copied");
     }
-    /* A server of an earlier release refuses the question as bad input. */
-    if (rc != 0 && rc != ERR_BAD_INPUT) {
+    if (rc != 0) {
         name_unread(old, b, false, "rules, erasures and device policies", err);
     }
     if (rc != 0 || !old->is_godwit) {

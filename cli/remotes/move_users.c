@@ -507,8 +507,6 @@ static const char *label_of(const struct item *item, const char *name)
                : NULL;
 }
 
-/* What is new goes in the query, which a server of an earlier release ignores.
- */
 static int send_item(const struct mover *m, const struct item *item,
                      const struct rights *rights, struct outcome *o)
 {

@@ -393,8 +393,7 @@ static void count_site(struct census *c, const struct meta_remote *site)
         add_answer(c, site, json_tree_root(answer));
     } else {
         add_uncounted(c, site);
-        /* Release 0.5.0 does not know the request. */
-        c->unreachable += rc != ERR_NOT_FOUND && rc != ERR_UNSUPPORTED;
+        c->unreachable++;
     }
     json_tree_free(answer);
     buf_free(&text);

@@ -156,8 +156,7 @@ int admin_site_offer(struct request *r, struct err *err)
     struct buf *items = &r->reply_body;
     int rc = admin_switch_is_true(r, "stored")
                  ? site_offer_stored(r->store, items, err)
-                 : site_offer(r->store, admin_switch_is_true(r, "rules"), items,
-                              err);
+                 : site_offer(r->store, items, err);
 
     if (rc != 0) {
         buf_wipe(items);

@@ -155,12 +155,6 @@ static int ask_godwit(struct link_comparison *c, const struct meta_object *o,
     }
     buf_free(&body);
     buf_free(&answer);
-    /* An older release knows no such request. */
-    if (rc == ERR_UNSUPPORTED ||
-        (rc == ERR_BAD_INPUT && strstr(err->text, REPLICA_SUBRESOURCE ":"))) {
-        *out = META_FATE_FORGOTTEN;
-        return 0;
-    }
     return rc;
 }
 

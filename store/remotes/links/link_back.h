@@ -18,7 +18,7 @@ struct meta_remote;
 struct store;
 
 #define LINK_BACK_TO "back-to-" /* and a site */
-/* The message of that refusal. Release 0.2.0 has the same. */
+/* The message of that refusal. The other store recognizes it by its text. */
 #define LINK_BACK_ELSEWHERE \
     "the destination bucket is already linked to a different bucket"
 

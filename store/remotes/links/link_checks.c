@@ -423,9 +423,6 @@ static int await_other_side(struct turn *t, struct err *err)
     t->waits = rc == 0 && (answer.len != strlen(REPLICA_KNOWN) ||
                            memcmp(answer.data, REPLICA_KNOWN, answer.len) != 0);
     buf_free(&answer);
-    if (rc == ERR_BAD_INPUT || rc == ERR_UNSUPPORTED) {
-        rc = 0; /* an older release makes no checks */
-    }
     if (rc == 0 && !t->waits) {
         confirm_if(t, counts[LINK_SENT] + counts[LINK_ONLY_THERE] +
                               counts[LINK_HIDDEN] + counts[LINK_PENDING] >

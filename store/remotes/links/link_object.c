@@ -709,8 +709,5 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
     store_get_close(&s.reader);
     digest_free(&s.md5);
     mem_wipe(key, sizeof key);
-    return s.sealed && rc == ERR_UNSUPPORTED
-               ? err_wrap(err, rc,
-                          "the remote must be upgraded to accept SSE-C objects")
-               : rc;
+    return rc;
 }

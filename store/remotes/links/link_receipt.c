@@ -112,7 +112,7 @@ static void ask(struct inquiry *q, struct site *s)
     s->restored = http_response_header(&r, REPLICA_RESTORED_HEADER) != NULL;
     onward = http_response_header(&r, REPLICA_DESTINATIONS_HEADER);
     if (onward == NULL || !text_u64(onward, &destinations)) {
-        destinations = backlog != NULL; /* an earlier release does not count */
+        destinations = backlog != NULL; /* it has at least that link */
     }
     s->passes_on = destinations > (q->rules.options.both ? q->count : 0);
     s->verdict = backlog == NULL ? (both ? UNKNOWN : CONFIRMED)

@@ -87,21 +87,6 @@ static void take_own_lock(const struct json_node *own, struct move_facts *f)
     }
 }
 
-/* Release 0.6.0 names only the strongest lock. That is enough for a hold, but a
- * rule's minimum may hide a shorter retention of the version. */
-static void take_explained(const struct json_node *version,
-                           struct move_facts *f)
-{
-    const struct json_node *own = json_at(version, "own_lock");
-
-    if (own != NULL) {
-        take_own_lock(own, f);
-    } else if (json_is_text(version, "kept", "hold") &&
-               *json_text_or(version, "kept_by", "") != '\0') {
-        f->hold = false;
-    }
-}
-
 int move_rules_hide_locks(const struct move_source *s,
                           const struct s3_version *v, struct move_facts *facts,
                           struct err *err)
@@ -124,8 +109,9 @@ int move_rules_hide_locks(const struct move_source *s,
     }
     JSON_EACH (version, json_tree_root(answer), "listed") {
         if (json_is_text(version, "version",
-                         move_source_has_id(v) ? v->version : "null")) {
-            take_explained(version, facts);
+                         move_source_has_id(v) ? v->version : "null") &&
+            json_at(version, "own_lock") != NULL) {
+            take_own_lock(json_at(version, "own_lock"), facts);
         }
     }
     json_tree_free(answer);

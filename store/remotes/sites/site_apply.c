@@ -64,14 +64,8 @@ int site_propose(struct store *store, struct buf *command, struct err *err)
 
 static int run(struct change *c)
 {
-    int rc;
+    int rc = site_propose(c->store, &c->command, c->err);
 
-    /* An upgraded site sends its own facts. The others need a witness, which
-     * revokes no id, because the end of a name may be a rename. */
-    if (site_not_upgraded(c->state) != NULL) {
-        revocation_add_option(&c->command, META_FORMAT_REVOCATIONS, c->now_ms);
-    }
-    rc = site_propose(c->store, &c->command, c->err);
     return !c->wanted && (rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET) ? 0 : rc;
 }
 

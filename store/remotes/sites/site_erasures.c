@@ -248,9 +248,7 @@ static void ask_peer(struct taking *t, struct peer *p, uint8_t *verdicts)
     offset_ms = (int64_t)(get_u64(&in) - sent_ms);
     t->has_erasures |= get_u8(&in) != 0 && rc == 0;
     if (rc != 0) {
-        give_up_on(
-            t, p,
-            rc == ERR_BAD_INPUT ? "it runs an earlier release" : err.text);
+        give_up_on(t, p, err.text);
     } else if (!wire_ok(&in) || in.left != t->unasked ||
                offset_ms == INT64_MAX) {
         give_up_on(t, p, "its answer is malformed");

@@ -68,10 +68,8 @@ int site_join(struct store *store, const struct site_join *j,
 /* Appends this cluster's users, buckets and other shared items (site_state.h)
  * in encoded form. A cluster that wants to join checks these items for
  * conflicts with its own items. Fails if this cluster cannot accept another
- * site, for example because the group is full, or shares rules while the
- * cluster does not say that it @knows_rules. */
-int site_offer(struct store *store, bool knows_rules, struct buf *out,
-               struct err *err);
+ * site, for example because the group is full. */
+int site_offer(struct store *store, struct buf *out, struct err *err);
 /* Appends the stored items in encoded form, for site_catch_up at another
  * site. */
 int site_offer_stored(struct store *store, struct buf *out, struct err *err);

@@ -34,8 +34,6 @@
 #define LEAVING_MS (ASK_MS / 2) /* the asker must still get its answer */
 #define LEAVING_LOOK_MS 50
 #define JOIN_MS 30000 /* the other site asks this one meanwhile */
-/* Release 0.2.0 also answers this to an invitation that has a CA. */
-#define NOT_ONE_SITE "body: must describe exactly one site"
 
 static int open_client(struct store *store, const struct site_join *j,
                        const char *how, uint64_t answer_ms,
@@ -140,8 +138,7 @@ static int read_fit(struct store *store, struct site_state *s, struct err *err)
 
 /* ---- the site that is joined ---- */
 
-int site_offer(struct store *store, bool knows_rules, struct buf *out,
-               struct err *err)
+int site_offer(struct store *store, struct buf *out, struct err *err)
 {
     struct site_items record = {.count = 0}, wanted = {.count = 0};
     struct site_state s = {.own = NULL};
@@ -150,10 +147,6 @@ int site_offer(struct store *store, bool knows_rules, struct buf *out,
     if (rc == 0 && s.members >= SITES_MAX) {
         rc = err_set(err, ERR_PRECONDITION, "the group has %d sites already",
                      SITES_MAX);
-    }
-    if (rc == 0 && !knows_rules && site_rules_are_shared(&s.stored)) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "the group shares rules; upgrade the joining cluster");
     }
     site_compare(&s, store_date_ms(store), &record, &wanted);
     site_sort(&record);
@@ -217,7 +210,8 @@ int site_invite(struct store *store, const void *p, size_t len, struct err *err)
         items.count != 1u + (items.count > 1 &&
                              site_kind_of(items.list[1].name) == SITE_CA) ||
         items.list[0].value.len == 0 || !site_read(&items.list[0], &site)) {
-        rc = err_set(err, ERR_BAD_INPUT, NOT_ONE_SITE);
+        rc =
+            err_set(err, ERR_BAD_INPUT, "body: must describe exactly one site");
     } else {
         rc = remote_read_ca("own_ca",
                             site_text(items.count > 1 ? &items.list[1] : NULL),
@@ -323,6 +317,7 @@ static int fetch(struct joining *j, struct err *err)
             "the URL leads to this cluster; give the other cluster's URL");
     }
     if (rc == 0) {
+        /* Release 0.8.0 wants "rules" if its group shares them. */
         rc = s3_client_ask(
             j->client, "GET", SITE_ITEMS_PATH,
             STRINGS(j->here.own != NULL ? "stored" : "rules", "true"), &body,
@@ -637,7 +632,6 @@ static int introduce(struct joining *j, const struct site *own, struct err *err)
 {
     size_t at = j->first.count - 1;
     struct err plain = {{0}};
-    bool too_old;
     int rc;
 
     if (j->asked.own_ca[0] == '\0') {
@@ -646,19 +640,12 @@ static int introduce(struct joining *j, const struct site *own, struct err *err)
     site_make_note(SITE_CA, own->id, j->asked.own_ca, j->first.list[at].stamp,
                    &j->first);
     rc = tell(j, SITE_INVITE_PATH, at, 2, err);
-    too_old = rc != 0 && strstr(err->text, NOT_ONE_SITE) != NULL;
-    if (rc == 0 || !(too_old || j->asked.own_ca_guessed)) {
+    if (rc == 0 || !j->asked.own_ca_guessed) {
         return rc;
     }
     rc = tell(j, SITE_INVITE_PATH, at, 1, &plain);
-    if (rc == 0 && j->asked.own_ca_guessed) {
+    if (rc == 0) {
         buf_free(&j->first.list[at + 1].value);
-    } else if (rc != 0 && too_old) {
-        err_set(err, rc, "%s",
-                strstr(plain.text, HTTP_BAD_CERTIFICATE) != NULL
-                    ? "that site refuses this cluster's certificate, and its "
-                      "release cannot take a CA; upgrade it first"
-                    : plain.text);
     }
     return rc;
 }
@@ -701,7 +688,7 @@ static int join_group(struct joining *j, struct err *err)
 
 static int judge_repetition(const struct joining *j, struct err *err)
 {
-    const struct site *own = j->here.own, *old = site_not_upgraded(&j->here);
+    const struct site *own = j->here.own;
 
     if (!site_exists(site_find_note(&j->there, SITE_SITE, own->id))) {
         return err_set(
@@ -709,12 +696,6 @@ static int judge_repetition(const struct joining *j, struct err *err)
             "this cluster is in a site group already; run the command "
             "on the cluster that you want to add, or first run godwit site "
             "leave here");
-    }
-    if (old != NULL) {
-        return err_set(err, ERR_PRECONDITION,
-                       "this cluster is in a site group already, and cannot "
-                       "change its address until the site at %s is upgraded",
-                       old->url);
     }
     return 0;
 }

@@ -10,7 +10,6 @@
 #include "meta/tables/users/command_user.h"
 #include "policy/acl.h"
 #include "store/documents/owner_id.h"
-#include "store/documents/s3_encryption.h"
 #include "store/identity/access.h"
 #include "store/remotes/sites/site_secret.h"
 #include "store/remotes/sites/site_state.h"
@@ -63,18 +62,6 @@ static uint64_t setting_of(const char *name)
         text_u64(strrchr(name, '\n') + 1, &kind);
     }
     return kind;
-}
-
-bool site_item_blocks_sse_c(const struct site_item *item)
-{
-    struct s3_encryption e;
-
-    if (setting_of(item->name) != META_CONFIG_ENCRYPTION ||
-        item->value.len == 0) {
-        return false;
-    }
-    s3_encryption_read(item->value.data + 1, item->value.len - 1, &e);
-    return e.blocks_sse_c;
 }
 
 static bool is_of_name(uint8_t c)

@@ -68,7 +68,7 @@ bool site_rotation_is_exposed(const struct site_state *s)
     for (size_t i = 0; i < s->site_count; i++) {
         const struct site_item *mark =
             site_find_note(&s->stored, SITE_ABLE, s->sites[i].id);
-        if (s->sites[i].member && mark != NULL &&
+        if (s->sites[i].member &&
             strtoul(site_text(mark), NULL, 10) < count_former(&s->stored)) {
             return true;
         }
@@ -122,17 +122,13 @@ static bool is_unmarked(const struct site_state *s)
     return site_find_note(&s->stored, SITE_ABLE, s->own->id) == NULL;
 }
 
-static bool needs_secret(const struct site_state *s)
-{
-    return site_not_upgraded(s) == NULL && site_rotation_is_due(s, s->own);
-}
-
 size_t site_rotation_owed(struct store *store, const struct site_state *s)
 {
     if (s->next == NULL) {
         return 0;
     }
-    return count_open(store, s) + (is_unmarked(s) || needs_secret(s));
+    return count_open(store, s) +
+           (is_unmarked(s) || site_rotation_is_due(s, s->own));
 }
 
 /* ---- the steps ---- */
@@ -147,7 +143,7 @@ int site_rotation_begin(struct store *store, const struct site_state *s,
 
     if (is_unmarked(s)) {
         site_rotation_mark(&first_generation, s->own->id, now_ms, &change);
-    } else if (needs_secret(s) && store_may_send(store, NULL) &&
+    } else if (site_rotation_is_due(s, s->own) && store_may_send(store, NULL) &&
                count_open(store, s) == 0) {
         /* While a step 3 is open, a peer may accept only the present secret. */
         struct site renewed = *s->own;
@@ -212,16 +208,10 @@ int site_rotation_end(struct store *store, struct job *job,
 static int order_rotation(struct store *store, const struct site_state *s,
                           struct err *err)
 {
-    const struct site *old = site_not_upgraded(s);
     char time[TEXT_TIME_MAX];
 
     if (s->next == NULL) {
         return err_set(err, ERR_PRECONDITION, SITE_NO_GROUP);
-    }
-    if (old != NULL) {
-        return err_set(err, ERR_PRECONDITION,
-                       "the site at %s must be upgraded and synced first",
-                       old->url);
     }
     /* A new value makes the sites' digests differ until all have the order. */
     return site_set_note(store, SITE_ROTATION, OF_GROUP,

@@ -10,8 +10,7 @@
  *    still hold. They replace its key, and the old secret stops working.
  * 3. It gives each remote the new secret, once that is accepted there.
  *
- * So a site that is down misses nothing. Releases before 0.5.0 never replace a
- * key, so step 1 waits until all sites are upgraded.
+ * So a site that is down misses nothing.
  *
  * Threads: any that may block.
  */
@@ -22,13 +21,13 @@
 
 struct job;
 
-/* Appends to @out the item which says that the site @id is upgraded, and has a
- * secret of the newest generation that the items of @group know. */
+/* Appends to @out the item which says that the site @id has a secret
+ * of the newest generation that the items of @group know. */
 void site_rotation_mark(const struct site_items *group, const char *id,
                         uint64_t now_ms, struct site_items *out);
-/* Returns true if @site is upgraded, and has yet to take step 1. */
+/* Returns true if @site has yet to take step 1. */
 bool site_rotation_is_due(const struct site_state *s, const struct site *site);
-/* Returns true if a site that has left knows the secret of an upgraded one. */
+/* Returns true if a site that has left knows the secret of a member. */
 bool site_rotation_is_exposed(const struct site_state *s);
 /* Returns true if this site has yet to take step 3 for @peer. */
 bool site_rotation_is_open(struct store *store, const struct site_state *s,
@@ -36,7 +35,8 @@ bool site_rotation_is_open(struct store *store, const struct site_state *s,
 /* Returns how many steps this site has yet to take. */
 size_t site_rotation_owed(struct store *store, const struct site_state *s);
 
-/* Says that this site is upgraded, and takes step 1 if it can. */
+/* Notes the generation of this site's first secret, or takes step 1 if it can.
+ */
 int site_rotation_begin(struct store *store, const struct site_state *s,
                         struct err *err);
 /* Takes step 3, or fails because @peer does not accept the secret yet. */

@@ -187,20 +187,6 @@ static int read_offer(struct s3_client *client, struct site_items *out,
     return rc;
 }
 
-static int fetch(struct s3_client *client, struct site_items *out,
-                 struct err *err)
-{
-    struct json_tree *status = NULL;
-    int rc = site_ask_status(client, &status, err);
-
-    if (rc == 0 && json_at(json_tree_root(status), "shares_rules") == NULL) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "it must be upgraded before it can share rules");
-    }
-    json_tree_free(status);
-    return rc == 0 ? read_offer(client, out, err) : rc;
-}
-
 static int fetch_from(struct store *store, const struct site *site,
                       struct site_items *out, struct err *err)
 {
@@ -208,7 +194,7 @@ static int fetch_from(struct store *store, const struct site *site,
     int rc = site_client(store, site, &client, err);
 
     if (rc == 0) {
-        rc = fetch(client, out, err);
+        rc = read_offer(client, out, err);
     }
     s3_client_free(client);
     return rc == 0 ? 0 : err_wrap(err, ERR_PRECONDITION, "%s", site->url);
@@ -303,7 +289,7 @@ int site_rules_join(struct store *store, const struct site_state *here,
                        "the site group does not share rules yet; first run "
                        "godwit site share-rules at one of its sites");
     }
-    if (fetch(client, &theirs, err) != 0) {
+    if (read_offer(client, &theirs, err) != 0) {
         rc = err_wrap(err, ERR_PRECONDITION, "the other cluster");
     }
     if (rc == 0) {

@@ -194,7 +194,6 @@ static void read_notes(const struct site_items *items, struct site *site)
         site_text(site_find_note(items, SITE_ADDRESS, site->id));
 
     site->ca = site_find_note(items, SITE_CA, site->id);
-    site->upgraded = site_find_note(items, SITE_ABLE, site->id) != NULL;
     site->moved = site->member && fits(address, 1, META_REMOTE_URL_MAX) &&
                   !text_has_control(address, strlen(address));
     if (site->moved) {
@@ -222,7 +221,6 @@ static void read_sites(const struct store *store, struct site_state *s)
             continue;
         }
         s->own = &s->sites[i];
-        s->sites[i].upgraded = true;
         for (size_t n = 1; n < s->site_count; n++) {
             const struct site *other = &s->sites[(i + n) % s->site_count];
             if (other->member) {
@@ -255,16 +253,6 @@ void site_state_free(struct site_state *s)
     free(s->sites);
     site_items_free(&s->stored);
     site_items_free(&s->present);
-}
-
-const struct site *site_not_upgraded(const struct site_state *s)
-{
-    for (size_t i = 0; i < s->site_count; i++) {
-        if (s->sites[i].member && !s->sites[i].upgraded) {
-            return &s->sites[i];
-        }
-    }
-    return NULL;
 }
 
 /* ---- comparing ---- */

@@ -69,7 +69,7 @@ enum site_kind {
     SITE_SITE,
     SITE_CA,       /* a note: its private CA (crypto/tls/ca_bundle.h) */
     SITE_ADDRESS,  /* a note: the URL that replaces its first one */
-    SITE_ABLE,     /* a note of each upgraded site (site_rotation.h) */
+    SITE_ABLE,     /* a note: its secret's generation (site_rotation.h) */
     SITE_ROTATION, /* a note without an ID: the last order to rotate */
     SITE_SHARING,  /* a note without an ID: the sites share rules */
     SITE_REPLACED, /* a note whose ID is the digest of replaced rules */
@@ -106,7 +106,6 @@ struct site {
     /* The rest is known only in a site_state. */
     const struct site_item *ca; /* NULL if there is none */
     bool moved;                 /* @url comes from a note */
-    bool upgraded; /* all its servers have release 0.5.0 or later */
 };
 /* Parses an item that describes a site. Returns false if it is not valid; @out
  * then needs no freeing. */
@@ -164,8 +163,6 @@ struct site_state {
 int site_state_read(struct store *store, bool always, struct site_state *out,
                     struct err *err);
 void site_state_free(struct site_state *s);
-/* Returns a member that is not known to be upgraded, or NULL. */
-const struct site *site_not_upgraded(const struct site_state *s);
 
 /* ---- comparing: pure ---- */
 
@@ -224,8 +221,6 @@ const char *site_record_import(const struct site_item *holder, struct buf *out);
 void site_record_export(const char *record, struct buf *value);
 /* Returns true if the sites share the bucket setting @kind. */
 bool site_shares_setting(uint64_t kind);
-/* Returns true if @item is a setting by which a bucket blocks SSE-C. */
-bool site_item_blocks_sse_c(const struct site_item *item);
 
 /* ---- site_namesakes.c ---- */
 

@@ -16,7 +16,6 @@
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/keys/remote.h"
-#include "store/objects/sse.h"
 #include "store/remotes/sites/site_group.h"
 #include "store/remotes/sites/site_ledger.h"
 #include "store/remotes/sites/site_rotation.h"
@@ -34,7 +33,6 @@
 struct report {
     bool reached;
     uint64_t digest; /* of its stored items */
-    bool can_block_sse_c;
     struct site_backlog backlog;
 };
 
@@ -72,12 +70,6 @@ static void note_trouble(const struct site_item *item, struct report *out)
     site_fields_free(&name);
 }
 
-/* A server that does not answer accepts no uploads either. */
-static bool can_block_sse_c(struct store *store)
-{
-    return sse_c_check_servers(store, NULL) != ERR_UNSUPPORTED;
-}
-
 static int report_own(struct store *store, const struct site_state *s,
                       struct report *out, struct err *err)
 {
@@ -87,7 +79,6 @@ static int report_own(struct store *store, const struct site_state *s,
     site_compare(s, 0, &record, &wanted);
     site_ledger_unmerged(s, &record);
     out->reached = true;
-    out->can_block_sse_c = can_block_sse_c(store);
     out->digest = digest_of_items(&s->stored);
     out->backlog.owed +=
         record.count + wanted.count + site_rotation_owed(store, s);
@@ -134,8 +125,6 @@ static void report_other(struct store *store, const struct site *site,
     *out = (struct report){
         .reached = rc == 0,
         .digest = json_u64_or(json_tree_root(status), "digest", 0),
-        .can_block_sse_c =
-            json_is_true(json_tree_root(status), "can_block_sse_c"),
         .backlog.unchecked =
             json_u64_or(json_tree_root(status), "unchecked", 0),
         .backlog.owed = json_u64_or(json_tree_root(status), "owed", 0)};
@@ -144,27 +133,6 @@ static void report_other(struct store *store, const struct site *site,
                      : err.text);
     json_tree_free(status);
     s3_client_free(client);
-}
-
-/* A site with an older server stores a block of SSE-C without enforcing it. */
-static void note_unenforced_block(const struct site_state *s, struct report *r)
-{
-    if (r->can_block_sse_c || r->backlog.trouble[0] != '\0') {
-        return;
-    }
-    for (size_t i = 0; i < s->stored.count; i++) {
-        const struct site_item *item = &s->stored.list[i];
-        struct site_fields name;
-        if (site_item_blocks_sse_c(item)) {
-            site_split_name(item->name, &name);
-            snprintf(r->backlog.trouble, sizeof r->backlog.trouble,
-                     "bucket %.128s: SSE-C is not blocked at this site until "
-                     "all its servers are upgraded",
-                     name.at[0]);
-            site_fields_free(&name);
-            return;
-        }
-    }
 }
 
 /* The check of a site's buckets runs at another site, so @unchecked is the
@@ -212,7 +180,6 @@ static bool put_sites(struct store *store, const struct site_state *s,
         if (!site->member) {
             continue;
         }
-        note_unenforced_block(s, &reports[i]);
         state = state_of(&reports[i], own, unchecked);
         synced = synced && strcmp(state, "synced") == 0;
         json_write_object(w, NULL);
@@ -241,7 +208,8 @@ int site_status(struct store *store, bool alone, struct json_writer *w,
     site_own_cluster(store, cluster);
     json_write_text(w, "cluster", cluster);
     json_write_u64(w, "digest", own.digest);
-    json_write_bool(w, "can_block_sse_c", can_block_sse_c(store));
+    /* Without this, a site of release 0.8.0 would report a failure. */
+    json_write_bool(w, "can_block_sse_c", true);
     json_write_bool(w, "shares_rules", site_rules_are_shared(&s.stored));
     json_write_u64(w, "unchecked", own.backlog.unchecked);
     put_backlog(w, &own);
@@ -315,11 +283,8 @@ int site_offer_stored(struct store *store, struct buf *out, struct err *err)
     return rc;
 }
 
-/* Release 0.2.0 ignores the parameter and answers as for a join. It refuses if
- * the group is full, and adds changes that it has not recorded, and that may be
- * half made. So the items count only if they have the site's @digest. */
 static int fetch_items(struct store *store, struct s3_client *client,
-                       uint64_t digest, struct err *err)
+                       struct err *err)
 {
     const char *const pairs[] = {"stored", "true", NULL};
     struct site_items items = {.count = 0};
@@ -328,9 +293,6 @@ static int fetch_items(struct store *store, struct s3_client *client,
 
     rc = rc == 0 ? site_decode(body.data, body.len, &items, err) : rc;
     site_sort(&items);
-    if (rc == 0 && digest_of_items(&items) != digest) {
-        rc = err_set(err, ERR_BUSY, "its users or settings are changing");
-    }
     rc = rc == 0 ? site_store(store, &items, err) : rc;
     site_items_free(&items);
     buf_wipe(&body);
@@ -347,7 +309,7 @@ int site_catch_up(struct store *store, const struct site_state *s,
     json_tree_free(status);
     return rc != 0 || digest == digest_of_items(&s->stored)
                ? rc
-               : fetch_items(store, client, digest, err);
+               : fetch_items(store, client, err);
 }
 
 /* ---- leaving ---- */

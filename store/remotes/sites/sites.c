@@ -43,7 +43,7 @@
 #define LOOK_MS 200   /* the same in a group */
 #define AGAIN_MIN_MS 250
 #define AGAIN_MAX_MS 30000
-#define ALL_MS 3600000 /* a restored site of release 0.2.0 fetches nothing */
+#define ALL_MS 3600000 /* between two sendings of all items */
 #define ASK_MS 30000
 #define FAILS_FORGIVEN 3 /* the site may be joining or restarting */
 #define SEND_BYTES (512 << 10)
@@ -54,8 +54,7 @@ static const struct alarm_kind behind_alarm = {
     "This site was once restored, and may lack users, keys or settings of its "
     "site group, or still have removed ones.",
     "See godwit site ls. Bring the other site back, or remove it from the "
-    "group. If it runs release 0.2.0, restart its servers, or wait for up to "
-    "an hour."};
+    "group."};
 
 static const struct alarm_kind silent_alarm = {
     "site-unreachable",
@@ -67,7 +66,7 @@ static const struct alarm_kind keys_alarm = {
     "site-keys-not-rotated",
     "A site has left the group, and still knows the root keys with which the "
     "other sites sign.",
-    "Upgrade the named site, bring it back, or remove it (godwit site leave ID "
+    "Bring the named site back, or remove it (godwit site leave ID "
     "--force). The sites then rotate these keys by themselves."};
 
 /* What is known of another site, until this server stops. */
@@ -182,8 +181,7 @@ static bool follow_rotation(struct sites *s, const struct site_state *state,
                             const struct site *site, bool may_ask)
 {
     bool open = site_rotation_is_open(s->store, state, site);
-    bool awaited =
-        site_not_upgraded(state) == NULL && site_rotation_is_due(state, site);
+    bool awaited = site_rotation_is_due(state, site);
     struct err err = {{0}};
 
     if (may_ask && open) {
@@ -426,12 +424,9 @@ static const struct site *find_unreachable(struct sites *s,
 static int rotate(struct sites *s, const struct site_state *state,
                   struct err *err)
 {
-    const struct site *old = site_not_upgraded(state);
     const struct site *down = find_unreachable(s, state);
 
-    if (old != NULL && site_rotation_is_due(state, state->own)) {
-        alarm_raise(&keys_alarm, 0, "%s runs an earlier release.", old->url);
-    } else if (down != NULL && site_rotation_is_exposed(state)) {
+    if (down != NULL && site_rotation_is_exposed(state)) {
         alarm_raise(&keys_alarm, 0, "The rotation waits for %s.", down->url);
     } else {
         alarm_clear(&keys_alarm, 0);
