@@ -2979,7 +2979,6 @@ components:
     RemoteStored:
       type: object
       properties:
-        users_removed: {type: string, description: "A request that repeats the whole remote unchanged, but without users, removes them"}
         denied_rights: {type: array, items: {type: string}, description: "After a change of the key: a sentence for each link or storage class whose bucket denies it a right"}
         users: {type: string}
         store: {type: string, enum: [Godwit, MinIO, S3]}

@@ -133,6 +133,7 @@ static int add(const struct options *o, const char *name, struct err *err)
     if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         const char *store = answer_text(a.root, "store");
         const char *users = answer_text(a.root, "users?");
+        /* Only a server of release 0.8.0 does this. */
         const char *removed = answer_text(a.root, "users_removed?");
         if (removed[0] != '\0') {
             printf(

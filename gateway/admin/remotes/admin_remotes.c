@@ -378,44 +378,15 @@ static int put_remote(struct request *r, struct wish *w,
     return rc == 0 && w->assume != NULL ? assume(r, w, remote, err) : rc;
 }
 
-/* Scripts for releases up to 0.4.0 remove a remote's users by repeating all
- * else of it. Such a request can mean nothing else, and must not leave a right.
- */
-static bool repeats_without_users(struct store *store, const struct wish *w,
-                                  const struct meta_remote *m)
-{
-    const struct meta_remote *old = &w->old;
-    char secret[META_SECRET_KEY_MAX + 1];
-    bool same;
-
-    if (old->name == NULL || w->url == NULL || w->access_key == NULL ||
-        w->users != NULL || w->assume != NULL) {
-        return false;
-    }
-    same = strcmp(w->url, old->url) == 0 &&
-           strcmp(m->region, old->region) == 0 &&
-           strcmp(m->access_key, old->access_key) == 0 &&
-           strcmp(m->ca, old->ca) == 0 &&
-           remote_secret(store, old, secret, NULL) == 0 &&
-           strcmp(secret, w->secret) == 0;
-    mem_wipe(secret, sizeof secret);
-    return same;
-}
-
 static int apply_wish(struct request *r, struct wish *w, struct err *err)
 {
     struct meta_remote remote = merge(w);
     struct buf ca = {0}, sealed = {0};
-    const char *users_removed = NULL;
     int rc = check_fields(w, &remote, err);
 
     if (rc == 0) {
         rc = read_ca(w, remote.url, &ca, err);
         remote.ca = (char *)ca.data;
-    }
-    if (rc == 0 && repeats_without_users(r->store, w, &remote)) {
-        users_removed = remote.users;
-        remote.users = (char *)"";
     }
     if (rc == 0 && w->secret != NULL) {
         if (remote_seal(r->store, w->name, w->secret, &sealed, err) != 0) {
@@ -426,9 +397,6 @@ static int apply_wish(struct request *r, struct wish *w, struct err *err)
     }
     if (rc == 0) {
         rc = put_remote(r, w, &remote, err);
-    }
-    if (rc == 0 && users_removed != NULL) {
-        json_write_text(r->json, "users_removed", users_removed);
     }
     buf_free(&sealed);
     buf_free(&ca);

@@ -345,9 +345,11 @@ def test_an_update_changes_only_what_it_names(t):
     assert "assume: must be" in t.change("--assume", "all", check=False).stderr
     t.change("--url", t.there.endpoint.upper() + "/")
     assert t.row("remotes", "name") == before
-    assert "users are still *" in t.change("--url", t.there.endpoint, keys=keys).stdout
-    assert "* may no longer" in t.change("--url", t.there.endpoint, keys=keys).stdout
-    assert t.row("remotes", "name") == before | {"access_key": keys[0], "users": ""}
+    for _ in range(2):
+        assert "users are still *" in t.change("--url", t.there.endpoint, keys=keys).stdout
+        assert t.row("remotes", "name") == before | {"access_key": keys[0]}
+    t.change("--users", "")
+    assert t.row("remotes", "name")["users"] == ""
     assert "Uploads" not in t.there.s3.list_multipart_uploads(**t.at)
 
 
