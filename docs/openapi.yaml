@@ -1395,7 +1395,6 @@ paths:
       summary: Join the site group of another cluster, or change this site's address; only root may
       parameters:
         - {name: share-rules, in: query, description: "Experimental: the sites also share their buckets' rules", schema: {type: boolean}}
-        - {name: report, in: query, description: "Without it, the answer has no members", schema: {type: boolean}}
         - {name: erasures_timeout_ms, in: query, description: "How long a site that returns may look for what the group has erased", schema: {type: integer, default: 15000}}
       requestBody:
         required: true

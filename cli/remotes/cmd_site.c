@@ -139,6 +139,7 @@ static int join(const struct options *o, const char *url, struct err *err)
                         o->access_key, "secret", (const char *)secret.data,
                         "own_url", o->own_url != NULL ? o->own_url : endpoint));
         json_write_finish(&w);
+        /* Without "report", release 0.8.0 answers with no members. */
         rc = cli_show_post(
             &patient, SITE_PATH,
             STRINGS("report", "true", "share-rules",

@@ -62,12 +62,8 @@ int admin_site(struct request *r, struct err *err)
 /* Replaces the CAs in @j by their checked bundles, and joins. */
 static int join(struct request *r, struct site_join j, struct err *err)
 {
-    struct buf ca = {0}, own_ca = {0}, unasked = {0}, warnings = {0};
+    struct buf ca = {0}, own_ca = {0}, warnings = {0};
     struct err missed = {{0}};
-    /* Release 0.3.0 has promised an answer without members. */
-    struct json_writer nowhere = json_write_start(&unasked);
-    struct json_writer *report =
-        admin_switch_is_true(r, "report") ? r->json : &nowhere;
     int rc = remote_read_ca("ca", j.ca, j.url, &ca, err);
 
     rc = rc == 0 ? remote_read_ca("own_ca", j.own_ca, j.own_url,
@@ -84,16 +80,15 @@ static int join(struct request *r, struct site_join j, struct err *err)
     j.ca = (const char *)ca.data;
     j.own_ca = (const char *)own_ca.data;
     if (rc == 0) {
-        rc = site_join(r->store, &j, report, err);
+        rc = site_join(r->store, &j, r->json, err);
     }
-    if (missed.text[0] != '\0' && report == r->json) {
+    if (missed.text[0] != '\0') {
         notices_add(r,
                     "this site may serve what the group has erased meanwhile, "
                     "so repeat those erasures once it is synced (%s)",
                     missed.text);
     }
     notices_take_lines(r, &warnings);
-    buf_free(&unasked);
     buf_free(&ca);
     buf_free(&own_ca);
     return rc;

@@ -201,3 +201,10 @@ def test_an_alarm_lasts_while_a_rotation_waits_for_a_site_that_is_down(sites):
     wait_until_synced(a, b)
     eventually(lambda: "site-keys-not-rotated" not in alarms(a.server), timeout=120)
     assert "OK" not in {answer(site.server, keys) for site in (a, b) for keys in known}
+
+
+def test_a_join_through_the_api_says_what_it_has_revoked(make_server):
+    a, b = Site(make_server()), Site(make_server())
+    access_key, secret = a.server.credentials
+    assert b.admin("POST", "site", body={"url": a.url, "region": "us-east-1", "access_key": access_key,
+                                         "secret": secret, "own_url": b.url}) == {"revoked": []}
