@@ -122,8 +122,8 @@ int remote_connect(struct store *store, const char *name, uint64_t answer_ms,
     return rc;
 }
 
-int remote_read_ca(const char *field, const char *text,
-                   const char *url, struct buf *out, struct err *err)
+int remote_read_ca(const char *field, const char *text, const char *url,
+                   struct buf *out, struct err *err)
 {
     if (text[0] == '\0') {
         buf_str(out, "");

@@ -56,8 +56,8 @@ int remote_client_to_try(struct store *store, const struct meta_remote *r,
 /* Appends to @out the bundle (crypto/tls/ca_bundle.h) of the certificates in
  * @text, for the store at @url. @out is then a string, and empty if @text is.
  * Returns ERR_BAD_INPUT, with a message that names @field. */
-int remote_read_ca(const char *field, const char *text,
-                   const char *url, struct buf *out, struct err *err);
+int remote_read_ca(const char *field, const char *text, const char *url,
+                   struct buf *out, struct err *err);
 /* Appends the command that stores @r in place of @old, which is zeroed for a
  * new remote. It fails with ERR_PRECONDITION unless @old is what is stored. */
 void remote_put_command(const struct meta_remote *old,

@@ -139,8 +139,8 @@ static int change_remote(struct request *r, struct wish *w, wish_fn *change,
 
 /* Reads the body's member "ca" into @out. Without that member, a remote keeps
  * the CA that it has. */
-static int read_ca(const struct wish *w, const char *url,
-                   struct buf *out, struct err *err)
+static int read_ca(const struct wish *w, const char *url, struct buf *out,
+                   struct err *err)
 {
     if (w->ca != NULL) {
         return remote_read_ca("ca", w->ca, url, out, err);

@@ -66,8 +66,7 @@ static int join(struct request *r, struct site_join j, struct err *err)
     struct err missed = {{0}};
     int rc = remote_read_ca("ca", j.ca, j.url, &ca, err);
 
-    rc = rc == 0 ? remote_read_ca("own_ca", j.own_ca, j.own_url,
-                                  &own_ca, err)
+    rc = rc == 0 ? remote_read_ca("own_ca", j.own_ca, j.own_url, &own_ca, err)
                  : rc;
     if (rc == 0 && own_ca.len == 0 && r->gateway->tls != NULL &&
         text_starts(j.own_url, "https:")) {

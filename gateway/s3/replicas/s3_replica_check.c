@@ -73,10 +73,10 @@ void s3_replica_fate(struct request *r, struct command_more *more)
 static int mark(struct request *r, const struct command_more *more,
                 enum command_mark how, struct err *err)
 {
-    return PROPOSE(r->store->meta, err, REPLICA_MARK, .bucket = bytes_of(r->bucket),
-                .key = bytes_of(r->key), .site = more->replica.site,
-                .origin = more->replica.origin,
-                .modified_ms = more->replica.modified_ms, .mark = how);
+    return PROPOSE(r->store->meta, err, REPLICA_MARK,
+                   .bucket = bytes_of(r->bucket), .key = bytes_of(r->key),
+                   .site = more->replica.site, .origin = more->replica.origin,
+                   .modified_ms = more->replica.modified_ms, .mark = how);
 }
 
 void s3_replica_erased(struct request *r, const struct command_more *more)

@@ -11,7 +11,8 @@
 struct err;
 struct meta;
 
-/* Has the partition @one note the folders of @bucket, unless it does already. */
+/* Has the partition @one note the folders of @bucket, unless it does already.
+ */
 int meta_folders_note(struct meta *one, const char *bucket, struct err *err);
 
 /* Sets *@is to whether any partition has noted @folder, whose name has no slash

@@ -282,8 +282,7 @@ struct batch {
 static bool may_join(const struct class_move *m, const struct sequence *q)
 {
     return m->plan->action == CLASS_MOVE && m->plan->to != NULL &&
-           class_is_remote(m->plan->to) && q->count - q->next > 1 &&
-           !q->waits;
+           class_is_remote(m->plan->to) && q->count - q->next > 1 && !q->waits;
 }
 
 static bool is_joinable(const struct meta_part *run,

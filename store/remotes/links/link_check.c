@@ -221,9 +221,7 @@ int link_check_new_link(struct store *store, const char *bucket,
     if (rc == 0 && !needed) {
         rc = meta_has_erasures(store->meta, bucket, &needed, err);
     }
-    return needed
-               ? link_check_start(store, &order, NULL, err)
-               : rc;
+    return needed ? link_check_start(store, &order, NULL, err) : rc;
 }
 
 static int save(void *arg, const struct buf *old, struct buf *out,

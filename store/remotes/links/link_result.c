@@ -42,8 +42,7 @@ void link_result_command(const struct link_result *r, struct buf *out)
     }
     if (r->rc == LINK_PAUSED) {
         told.fails = row->fails;
-        told.again_ms =
-            r->parked;
+        told.again_ms = r->parked;
     } else if (r->rc == LINK_LATER) {
         told.fails =
             row->fails + (link_result_waited_enough(row) ? 0 : ONE_LATER);

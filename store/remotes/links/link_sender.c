@@ -131,13 +131,12 @@ static void tell(struct lane *l, const struct meta_owed *row, int rc,
                  const struct err *err)
 {
     struct link_sender *s = l->sender;
-    const struct link_result result = {
-        .bucket = l->bucket,
-        .row = row,
-        .second = l->queue == META_QUEUE_SECOND,
-        .parked = META_OWED_PARKED_BY(l->digest),
-        .rc = rc,
-        .err = err};
+    const struct link_result result = {.bucket = l->bucket,
+                                       .row = row,
+                                       .second = l->queue == META_QUEUE_SECOND,
+                                       .parked = META_OWED_PARKED_BY(l->digest),
+                                       .rc = rc,
+                                       .err = err};
     struct buf command = {0};
 
     if (rc != 0 && rc != LINK_SKIPPED) {

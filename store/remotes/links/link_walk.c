@@ -24,9 +24,7 @@ static int owe_page(const struct link_walk *w, const struct meta_list *page,
         items[i] = (struct command_walked){bytes_of(e->name), e->version};
     }
     rc = propose_fields(
-        w->part,
-        w->unsent    ? COMMAND_OWED_UNSENT
-        : COMMAND_OWED_HISTORY,
+        w->part, w->unsent ? COMMAND_OWED_UNSENT : COMMAND_OWED_HISTORY,
         &(struct command_owed_walk){.bucket = bytes_of(w->bucket),
                                     .id = id,
                                     .reached = bytes_of(reached),

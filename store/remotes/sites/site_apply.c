@@ -703,8 +703,8 @@ int site_set_remote(struct store *store, const struct site *own,
     int rc = meta_remote_get(store->meta, name, &remote, err);
 
     if (rc == ERR_NOT_FOUND && own != NULL) {
-        rc = put_new_remote(store, own, site, name, site_text(site->ca), &command,
-                            err);
+        rc = put_new_remote(store, own, site, name, site_text(site->ca),
+                            &command, err);
     } else if (rc == 0 && own == NULL) {
         COMMAND(&command, REMOTE_REMOVE, .name = bytes_of(name));
     } else if (rc == 0) {

@@ -490,7 +490,8 @@ static int merge_ledgers(struct joining *j, struct err *err)
     int rc = 0;
 
     site_own_cluster(j->store, own);
-    j->returns = site_ledger_knows(&j->there, own) || site_ledger_knows(here, j->cluster);
+    j->returns = site_ledger_knows(&j->there, own) ||
+                 site_ledger_knows(here, j->cluster);
     if (j->returns) {
         site_renames_join(here, &j->there, &j->first, &j->renamed);
     }

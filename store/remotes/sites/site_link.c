@@ -145,9 +145,7 @@ static int order_checks(struct store *store, const char *bucket,
         return rc;
     }
     rc = meta_has_erasures(store->meta, bucket, &erased, err);
-    return erased
-               ? link_check_start(store, &order, NULL, err)
-               : rc;
+    return erased ? link_check_start(store, &order, NULL, err) : rc;
 }
 
 static int make_link(struct store *store, const struct meta_bucket *bucket,
