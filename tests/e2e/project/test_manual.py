@@ -7,6 +7,7 @@ import re
 import pytest
 
 from rig import ROOT
+from rig.releases.release import RELEASES
 from rig.server import GODWIT
 
 import reference
@@ -55,14 +56,10 @@ def test_the_index_lists_every_page_in_the_group_of_its_folder():
     assert glob.glob("docs/*.md", root_dir=ROOT) == [INDEX]
 
 
-def test_only_the_pages_of_upgrades_and_formats_name_an_earlier_release():
-    """The other pages state the present. The row of one alarm repeats the server's own advice,
-    which names a release. The README's figures name the release that was measured."""
-    present = re.search(r"^VERSION :?= (\S+)", read("Makefile"), re.M)[1]
-    releases = re.findall(r"^\| (\d+\.\d+\.\d+) \| [^\[]", read("docs/operate/UPGRADE.md"), re.M)
-    earlier = "|".join(map(re.escape, releases[:releases.index(present)]))
-    assert earlier
-    allowed = ("UPGRADE.md", "OLDER.md", "DISK.md", "WIRE.md", "CATALOGUE.md")
+def test_only_the_pages_of_upgrades_and_formats_name_a_release_before_the_last():
+    """The other pages state the present. The README's figures name the release that was measured."""
+    earlier = "|".join(re.escape(release.name) for release in RELEASES[:-1])
+    allowed = ("UPGRADE.md", "DISK.md", "WIRE.md", "CATALOGUE.md")
     assert [(page, line) for page in ("README.md", *MANUAL) if os.path.basename(page) not in allowed
             for line in re.sub(r"<!-- figures .*?<!-- end -->", "", read(page), flags=re.S).splitlines()
             if re.search(rf"(?<![\d.])({earlier})(?!\.?\d)", line)] == []
@@ -81,14 +78,14 @@ def texts_of_the_tree():
 
 def test_every_page_that_is_named_exists():
     """With its folder, or by its name alone."""
-    pages = {*MANUAL, *map(os.path.basename, MANUAL), INDEX, "README.md", "CONTRIBUTING.md"}
+    pages = {*MANUAL, *map(os.path.basename, MANUAL), INDEX, "README.md", "CHANGELOG.md", "CONTRIBUTING.md"}
     named = [(str(path), page) for path, text in texts_of_the_tree()
              for page in re.findall(r"\bdocs/[\w/]+\.md|(?<![\w/])[A-Z][A-Z0-9]+\.md", text)]
     assert len(named) > 300
     assert [(path, page) for path, page in named if page not in pages] == []
 
 
-@pytest.mark.parametrize("page", ["README.md", "CONTRIBUTING.md", INDEX, *MANUAL,
+@pytest.mark.parametrize("page", ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", INDEX, *MANUAL,
                                   *sorted(glob.glob("bench/results/*.md", root_dir=ROOT))])
 def test_links_lead_somewhere(page):
     for path, anchor in re.findall(r"\]\(([^):#]*)#?([^):]*)\)", read(page)):
