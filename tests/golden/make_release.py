@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Make release-VERSION.tar.xz and interface-VERSION.txt with the programs of that release.
+"""Make release-VERSION.tar.xz with the programs of that release. For the last release, also make
+interface-VERSION.txt and openapi-VERSION.yaml.
 
 usage: tests/golden/make_release.py VERSION      (0.2.0 or later)
 
@@ -10,7 +11,7 @@ a device's spool and requests for kept recordings. expect.json in the archive ha
 An encrypted copy of a catalogue takes 0.5 to 1 MB that cannot be packed. So the archive has
 one backup, one followed copy and one mirror, all of the server `one`. Only `drill` has another mirror.
 
-Both files are records. Make them again only to cover more, never to make a test pass.
+These files are records. Make them again only to cover more, never to make a test pass.
 """
 from __future__ import annotations
 
@@ -18,7 +19,6 @@ import datetime
 import json
 import os
 import pathlib
-import re
 import shutil
 import signal
 import sys
@@ -35,9 +35,11 @@ from rig.releases import released  # noqa: E402
 from rig import server  # noqa: E402
 from rig.access.issuer import Issuer  # noqa: E402
 from rig.events.receiver import Receiver  # noqa: E402
-from rig.releases.release import RELEASES, Release  # noqa: E402
-from rig.releases.released import CLOSED_PORT, CLUSTER_PORTS, HOOK_PORT, MEMBERS, Estate  # noqa: E402
+from rig.releases.release import LAST, RELEASES  # noqa: E402
+from rig.releases.released import CLOSED_PORT, CLUSTER_PORTS, HOOK_PORT, MEMBERS, Estate, pattern  # noqa: E402
 from rig.access.signin import Session, by_token  # noqa: E402
+from rig.remotes import disguises  # noqa: E402
+from rig.storage.traces import ledger_rows  # noqa: E402
 from rig.together import put_together  # noqa: E402
 from rig.util import blob, eventually, md5, run  # noqa: E402
 
@@ -52,11 +54,6 @@ LISTINGS = {
     "c2": ["user ls", "usage"],
     "twin": ["user ls"],
 }
-
-
-def pattern(size: int, seed: Any) -> bytes:
-    """Bytes that differ by @seed, and that xz packs well even as parity."""
-    return (blob(509, seed) * (size // 509 + 1))[:size]
 
 
 def put(e: Estate, name: str, path: str, size: int = 100, **headers: str) -> None:
@@ -596,6 +593,88 @@ def undone_restore(e: Estate, expect: Expect) -> None:
     assert e.attempt("plant", "readings s3://works/logger/heat/").returncode == 1
 
 
+def hidden_prefix(e: Estate, expect: Expect) -> None:
+    """The audit log has hashed keys, so it lacks the prefix of a request for recordings."""
+    e.cli("plant", "audit level --keys hashed")
+    expect["hidden_fetch"] = e.ask("plant", "edge fetch logger --since 1h --prefix clips/anna")["id"]
+    e.cli("plant", f"edge fetch --id {expect['hidden_fetch']} --cancel")
+
+
+def whole_migration(e: Estate, expect: Expect) -> None:
+    """`heir` has taken all of `worn`, and has proved its own redundancy."""
+    e.start("heir")
+    e.cli("heir", f"remote add worn --url {e['worn'].endpoint} {secret_of(e, 'worn')}")
+    e.cli("heir", "move all worn --frozen")
+    e.cli("heir", "job run prover --wait")
+    expect["proved_ms"] = e.status("heir")["proof"]["proved_ms"]
+    assert expect["proved_ms"] > 0
+
+
+def erased_copy(e: Estate, expect: Expect) -> None:
+    """An erasure has met an object whose data a copy shares, and has then erased that copy too."""
+    bucket(e, "heir", "copied")
+    put(e, "heir", "copied/first", 9000)
+    e["heir"].client().copy_object(Bucket="copied", Key="second", CopySource="copied/first")
+    e.cli("heir", "erase s3://copied --recursive --wait")
+    assert e.ask("heir", "erase show 1")["erasures"][0]["shared_then_erased"] == 1
+
+
+def hidden_part(e: Estate, expect: Expect) -> None:
+    """Under a rule of end-to-end sealing, the second part of an upload has arrived before the first."""
+    bucket(e, "heir", "sealed")
+    recipient = e.cli("heir", "identity show owner.key").split()[-1]
+    (e.folder / "sealed.json").write_text(json.dumps({"version": 1, "bucket": "sealed", "rules": [
+        {"name": "owner", "privacy": {"sealing": "end-to-end", "recipients": [recipient]}}]}))
+    e.cli("heir", "policy apply sealed.json")
+    (e.folder / "text").write_bytes(blob(3000))
+    e.cli("heir", f"seal text -r {recipient} --output text.sealed")
+    s3, where = e["heir"].client(), {"Bucket": "sealed", "Key": "k"}
+    where["UploadId"] = s3.create_multipart_upload(**where)["UploadId"]
+    tag = s3.upload_part(**where, PartNumber=2, Body=(e.folder / "text.sealed").read_bytes()[2000:])["ETag"]
+    expect["hidden_part"] = {"where": where, "etag": tag, "begins": 2000}
+
+
+def walk_place(e: Estate, expect: Expect) -> None:
+    """A bucket has a code for old objects, so the catalogue notes its daily walk."""
+    bucket(e, "heir", "aging")
+    put(e, "heir", "aging/k", 9000)
+    (e.folder / "aging.json").write_text(json.dumps({"version": 1, "bucket": "aging", "rules": [
+        {"name": "old", "recode": {"after": "90d", "ec": "2+1"}}]}))
+    e.cli("heir", "policy apply aging.json")
+    eventually(lambda: ledger_rows(e["heir"].data, "walk"), timeout=120)
+
+
+def left_folder(e: Estate, expect: Expect) -> None:
+    """A version was deleted in a folder of a bucket that replicates to a MinIO."""
+    for name in "heir", "far":
+        bucket(e, name, "folders", versioned=True)
+    with disguises.Minio(e["far"].port, released.MINIO_PORT) as relay:
+        e.cli("heir", f"remote add minio --url {relay.url} --accept ids,times {secret_of(e, 'far')}")
+        e.cli("heir", "link add folders minio")
+        s3, where = e["heir"].client(), {"Bucket": "folders", "Key": "ann/k"}
+        version = s3.put_object(**where, Body=b"x")["VersionId"]
+        eventually(lambda: s3.head_object(**where).get("ReplicationStatus") == "COMPLETED", timeout=60)
+        s3.delete_object(**where, VersionId=version)
+    assert len(ledger_rows(e["heir"].data, "left_folder")) == 2
+
+
+def lacking_replica(e: Estate, expect: Expect) -> None:
+    """A plain store has lost an old version, which would become the current one if a check sent it again."""
+    for name in "heir", "far":
+        bucket(e, name, "lacking", versioned=True)
+    with disguises.Plain(e["far"].port, released.PLAIN_PORT) as relay:
+        e.cli("heir", f"remote add plain --url {relay.url} --accept ids,times {secret_of(e, 'far')}")
+        e.cli("heir", "link add lacking plain")
+        s3, far, where = e["heir"].client(), e["far"].client(), {"Bucket": "lacking", "Key": "k"}
+        versions = [s3.put_object(**where, Body=body)["VersionId"] for body in (b"old", b"newer")]
+        eventually(lambda: s3.head_object(**where).get("ReplicationStatus") == "COMPLETED", timeout=60)
+        _, older = far.list_object_versions(Bucket="lacking")["Versions"]
+        far.delete_object(**where, VersionId=older["VersionId"])
+        assert json.loads(e.attempt("heir", "link check lacking --json").stdout)["different"] == 1
+    expect["lacking"] = where | {"VersionId": versions[0]}
+    assert s3.head_object(**expect["lacking"])["ReplicationStatus"] == "FAILED"
+
+
 def cluster(e: Estate, expect: Expect) -> None:
     e.start("c1")
     for name in MEMBERS[1:]:
@@ -649,6 +728,10 @@ def fill(e: Estate) -> None:
         one.flags += ["--part-min", "1"]
     if e.release.format >= 13:
         steps = [moved_rules, logger, undone_restore, *steps]
+    if e.release.format >= 14:  # They need `worn`, `plant` and the owner's key.
+        at = steps.index(device) + 1
+        steps[at:at] = [hidden_prefix, whole_migration, erased_copy, hidden_part, walk_place, left_folder,
+                        lacking_replica]
     flags, ca = one.flags, one.tls_ca
     one.flags, one.tls_ca = [flag for flag in flags if flag not in ("--tls", "auto")], None
     e.start("one", "far", "twin")
@@ -674,7 +757,6 @@ def fill(e: Estate) -> None:
 
 
 def pack(e: Estate) -> None:
-    """The zeros of the files become holes, which take no time to unpack."""
     release, folder = e.release, e.folder
     names = [*e.servers, "device", "backup", "expect.json", "owner.key", "receipt", "records.json"]
     if release.format >= 9:
@@ -685,31 +767,25 @@ def pack(e: Estate) -> None:
         names += ["car", "inbox"]
     if release.format >= 13:
         names += ["logger", "shelf", "log.txt"]
-    for home in folder.glob("*/home"):
-        assert home.read_text() == released.home_of(home.parent), "home_of() must write the same"
-    for home in folder.rglob("home"):  # A machine's id is confidential.
-        home.write_text(re.sub(r"(?m)^machine \w+", "machine " + "0" * 32, home.read_text()))
-    released.make_reserves_sparse(folder)  # fallocate leaves what was allocated but never written.
-    for path in folder.rglob("*"):
-        if path.is_file():
-            run("fallocate", "--dig-holes", str(path), check=path.stat().st_size > 0)
-    run("tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
-        "-I", "xz -9e", "-cf", str(released.archive(release)), *names, cwd=folder, timeout=900)
+    if release.format >= 14:
+        names += ["text.sealed", "worn.proof"]
+    released.pack(folder, names, released.archive(release))
 
 
-def record_interface(release: Release, folder: pathlib.Path) -> None:
+def record_interface(folder: pathlib.Path) -> None:
     """It keeps the lines that are there each time, not those of a passing state."""
-    openapi = run("git", "show", f"{release.commit}:docs/openapi.yaml", cwd=TESTS).stdout
+    openapi = run("git", "show", f"{LAST.commit}:docs/openapi.yaml", cwd=TESTS).stdout
+    interface.OPENAPI.write_text(openapi)
     seen = []
     for attempt in range(3):
         (folder / str(attempt)).mkdir()
-        with released.unpacked(release, folder / str(attempt)) as e:
+        with released.unpacked(LAST, folder / str(attempt)) as e:
             interface.start(e)
             seen.append(interface.observe(e, openapi))
     # Only a file system on a disk counts the bytes that are written.
     lines = {line for line in set.intersection(*seen) if "server_written_per_byte" not in line}
     lines -= {line.rpartition(" ")[0] for line in lines if line.startswith("json")}
-    interface.record(release).write_text("".join(line + "\n" for line in sorted(lines)))
+    interface.RECORD.write_text("".join(line + "\n" for line in sorted(lines)))
 
 
 def main() -> None:
@@ -723,8 +799,9 @@ def main() -> None:
         with released.estate(release, pathlib.Path(name)) as e:
             fill(e)
         pack(e)
-    with tempfile.TemporaryDirectory() as name:
-        record_interface(release, pathlib.Path(name))
+    if release is LAST:
+        with tempfile.TemporaryDirectory() as name:
+            record_interface(pathlib.Path(name))
     soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=1)
     print(f'Set CLOCK = "{soon:%Y-%m-%dT%H:%M}:00Z" in its files in tests/e2e/releases.')
 

@@ -3,28 +3,35 @@ goes on.
 
 Method: tests/golden/make_release.py made an archive of stores and a device with that
 release, and recorded what it answered. stored.py has the tests."""
+import pytest
+
 from rig.releases import stored
 from rig.releases.release import V0_7
 
 CLOCK = "2027-01-04T18:56:00Z"  # shortly after the archive was made, so nothing has expired
 
 
+@pytest.mark.slow
 class TestStores(stored.Stores):
     release = V0_7
 
 
+@pytest.mark.slow
 class TestFormat9(stored.Format9):
     release = V0_7
 
 
+@pytest.mark.slow
 class TestFormat10(stored.Format10):
     release = V0_7
 
 
+@pytest.mark.slow
 class TestFormat11(stored.Format11):
     release = V0_7
 
 
+@pytest.mark.slow
 class TestFormat12(stored.Format12):
     release = V0_7
 

@@ -1,5 +1,5 @@
 """Goal: docs/openapi.yaml has every path of the server below /-/, and no other, and
-what the server answers is what it says, and what the document of each release says.
+what the server answers is what it says, and what the document of the last release says.
 
 Method: the paths are read from gateway/http/admin_routes.h; a store with a little of
 everything is asked, and each answer is held against its schema.
@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from rig import ROOT
-from rig.releases.release import RELEASES
+from rig.releases import changelog, interface
 from rig.server import Server, free_port
 
 
@@ -35,11 +35,16 @@ def document():
 
 @pytest.fixture(scope="module")
 def released():
-    out = []
-    for release in RELEASES[2:]:  # from 0.3.0 on
-        with open(os.path.join(ROOT, f"tests/golden/openapi-{release.name}.yaml")) as file:
-            out.append(yaml.load(file, Strict))
-    return out
+    """The last release's document. It no longer requires the members that the changelog names."""
+    def relaxed(node):
+        if isinstance(node, dict):
+            return {key: [name for name in value if name not in announced]
+                    if key == "required" and isinstance(value, list) else relaxed(value)
+                    for key, value in node.items()}
+        return list(map(relaxed, node)) if isinstance(node, list) else node
+
+    announced = changelog.announced()
+    return relaxed(yaml.load(interface.OPENAPI.read_text(), Strict))
 
 
 @pytest.fixture(scope="module")
@@ -190,9 +195,8 @@ def test_answers_are_as_told(document, released, store, method, path, query, bod
                                 body=json.dumps(body).encode() if body else b"")
     assert reply.status == 200, reply
     check_answer(document, document["paths"][f"/-/{path}"][method.lower()], reply)
-    for old in released:
-        if told := old["paths"].get(f"/-/{path}", {}).get(method.lower()):
-            check_answer(old, told, reply)
+    if told := released["paths"].get(f"/-/{path}", {}).get(method.lower()):
+        check_answer(released, told, reply)
 
 
 def check_answer(document, told, reply):

@@ -7,7 +7,8 @@ script or a dashboard may rely on:
     route GET /-/explain                     parameter GET /-/explain bucket
     json one: status: .catalogue.term number
 
-The running programs are those of released.py.
+The running programs are those of released.py. A line of the last release may be gone only if the
+changelog names what it is about, in backticks and in a section of a later version.
 """
 from __future__ import annotations
 
@@ -24,12 +25,12 @@ import yaml
 
 from rig import ROOT
 from rig import server as server_module
-from rig.releases.release import Release
+from rig.releases import changelog
+from rig.releases.release import LAST
 from rig.releases.released import GOLDEN, MEMBERS, Estate, unpacked
 from rig.util import eventually, run
 
-# Commands that are run with --json, by the program format of the first release that is asked
-# them, and by server.
+# Commands that are run with --json, by the program format that they are about, and by server.
 QUESTIONS = {8: {
     "one": [
         "status", "clock", "job ls", "usage", "limit ls", "class ls", "bucket show packed",
@@ -73,15 +74,16 @@ QUESTIONS = {8: {
 }, 13: {
     "one": ["job run janitor", "job run janitor --wait"],
     "plant": ["move status far", "policy explain s3://files/ruled", "edge show logger"],
+}, 14: {
+    "heir": ["move all worn --check", "move verify worn.proof", "job run prover --wait", "erase show 1", "link ls",
+             "bench warp --size 1KiB --parallel 1 --objects 20 --requests 100 --duration 60s"],
 }}
 SIMULATION = "simulate --zones 3 --nodes 1 --drives 2 --years 1 --json"
 TWINS = {"ls": "list", "rm": "remove", "add": "create"}
 TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number",
          float: "number"}
-
-
-def record(release: Release) -> pathlib.Path:
-    return GOLDEN / f"interface-{release.name}.txt"
+RECORD = GOLDEN / f"interface-{LAST.name}.txt"
+OPENAPI = GOLDEN / f"openapi-{LAST.name}.yaml"
 
 
 def _flags(program: str, text: str) -> Iterator[str]:
@@ -182,8 +184,8 @@ def answers(estate: Estate, openapi: str, only: set[str] | None = None) -> Itera
 
     paths = [line.split()[2] for line in routes(openapi) if line.startswith("route GET")
              and line != "route GET /-/trace"]  # That one waits for requests.
-    for since, questions in QUESTIONS.items():
-        for name, lines in questions.items() if since <= estate.release.format else ():
+    for questions in QUESTIONS.values():
+        for name, lines in questions.items():
             for line in lines:
                 if is_wanted(f"{name}: {line}"):
                     yield from _json(f"{name}: {line}", estate.attempt(name, line + " --json").stdout)
@@ -217,16 +219,16 @@ def _also_untyped(lines: set[str]) -> set[str]:
                     if line.startswith("json") and line.rpartition(" ")[2] in TYPES.values()}
 
 
-def check(release: Release, folder: pathlib.Path) -> None:
-    """Asserts that the present programs have every line of the record of @release."""
-    missing = set(record(release).read_text().splitlines())
-    assert len(missing) > 3000
-    with unpacked(release, folder) as estate:
+def check(folder: pathlib.Path) -> None:
+    """Asserts that the present programs have every line of the record, unless the changelog names it."""
+    promised, announced = set(RECORD.read_text().splitlines()), changelog.announced()
+    assert len(promised) > 3000
+    with unpacked(LAST, folder) as estate:
         start(estate)
         openapi = (ROOT / "docs/openapi.yaml").read_text()
-        missing -= observe(estate, openapi)
+        present = observe(estate, openapi)
         # Some metrics and members appear only once a background job has run.
         end = time.monotonic() + 60
-        while missing and time.monotonic() < end:
-            missing -= _also_untyped({*answers(estate, openapi, missing), *metrics(estate)})
-    assert not missing, "\n".join(["These are gone:", *sorted(missing)])
+        while (missing := changelog.unannounced(promised, present, announced)) and time.monotonic() < end:
+            present |= _also_untyped({*answers(estate, openapi, missing), *metrics(estate)})
+    assert not missing, "\n".join(["These are gone, and CHANGELOG.md does not name them:", *sorted(missing)])

@@ -26,6 +26,10 @@ From program format 13 on there are also:
 
     plant    a single server with TLS, which took a bucket with rules from `far`, and whose restore was undone
     logger   an agent of `plant` that keeps clips, follows `log.txt`, and leaves the files in `shelf`
+
+From program format 14 on there is also:
+
+    heir     a single server that has migrated all of `worn`, and has links to `far`
 """
 from __future__ import annotations
 
@@ -34,6 +38,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import time
@@ -45,15 +50,16 @@ from rig import server as server_module
 from rig.releases.release import Release
 from rig.s3.s3http import S3
 from rig.server import Server, environment, run_godwit
-from rig.util import eventually, exclusive, md5, run
+from rig.util import blob, eventually, exclusive, md5, run
 
 GOLDEN = ROOT / "tests/golden"
 # The catalogues and the device remember these ports. The system hands out none of them.
 PORTS = {"one": 21920, "far": 21921, "twin": 21922, "c1": 21923, "c2": 21924, "c3": 21925,
-         "drill": 21926, "worn": 21927, "plant": 21928}
-FIRST_FORMATS = {"drill": 10, "worn": 12, "plant": 13}
+         "drill": 21926, "worn": 21927, "plant": 21928, "heir": 21929}
+FIRST_FORMATS = {"drill": 10, "worn": 12, "plant": 13, "heir": 14}
 CLUSTER_PORTS = {"c1": 21933, "c2": 21934, "c3": 21935}
 HOOK_PORT, AGENT_PORT, CLOSED_PORT, TEAM_PORT = 21940, 21941, 21942, 21943
+MINIO_PORT, PLAIN_PORT = 21944, 21945  # of relays before `far`
 MEMBERS = tuple(CLUSTER_PORTS)
 
 BUCKET_SETTINGS = ("acl", "cors", "encryption", "inventory", "lifecycle", "notification",
@@ -66,6 +72,11 @@ PASSING_MEMBERS = {"now_ms", "used_ms", "checked_ms", "source"}
 
 def archive(release: Release) -> pathlib.Path:
     return GOLDEN / f"release-{release.name}.tar.xz"
+
+
+def pattern(size: int, seed: Any) -> bytes:
+    """Bytes that differ by @seed, and that xz packs well even as parity."""
+    return (blob(509, seed) * (size // 509 + 1))[:size]
 
 
 def utc(seconds: float) -> str:
@@ -100,6 +111,9 @@ class Estate:
             flags += ["--tls", "auto", "--drives", "2", "--ec", "1+1", "--segment-bytes", "9MiB",
                       "--catalogue-mirror", "off"]
             ca = str(self.folder / "plant/identity/ca.crt")
+        if name == "heir":
+            flags += ["--drives", "3", "--ec", "1+1", "--segment-bytes", "9MiB", "--catalogue-mirror", "off",
+                      "--part-min", "1"]
         if name in MEMBERS:
             flags += ["--cluster", f"127.0.0.1:{CLUSTER_PORTS[name]}", "--zone", f"zone-{name}",
                       "--drives", "2"]
@@ -294,6 +308,20 @@ def make_reserves_sparse(folder: pathlib.Path) -> None:
             size = path.stat().st_size
             os.truncate(path, 0)
             os.truncate(path, size)
+
+
+def pack(folder: pathlib.Path, names: list[str], path: pathlib.Path) -> None:
+    """Writes @names of @folder to the archive @path. Their zeros become holes, which take no time to unpack."""
+    for home in folder.glob("*/home"):
+        assert home.read_text() == home_of(home.parent), "home_of() must write the same"
+    for home in folder.rglob("home"):  # A machine's id is confidential.
+        home.write_text(re.sub(r"(?m)^machine \w+", "machine " + "0" * 32, home.read_text()))
+    make_reserves_sparse(folder)  # fallocate leaves what was allocated but never written.
+    for file in folder.rglob("*"):
+        if file.is_file():
+            run("fallocate", "--dig-holes", str(file), check=file.stat().st_size > 0)
+    run("tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
+        "-I", "xz -9e", "-cf", str(path), *names, cwd=folder, timeout=900)
 
 
 @functools.cache

@@ -596,3 +596,52 @@ class Format13(OneCopy):
         estate.cli("plant", f"edge fetch logger --since {since} --until {until} --wait")
         estate.stop_agent()
         assert estate.logged("clips/") == ["clips/1.m4s", "clips/init.mp4"]
+
+
+class Format14(OneCopy):
+    """What releases store since program format 14. Only `heir` and `plant` run."""
+
+    def test_the_notes_of_walks_and_of_left_folders_stay(self, estate):
+        def rows():
+            return ({row[:2] for row in ledger_rows(estate["heir"].data, "walk")},
+                    set(ledger_rows(estate["heir"].data, "left_folder")))
+
+        before = rows()
+        estate.start("heir")
+        run_job(estate["heir"], "janitor")
+        assert all(then and then <= now for then, now in zip(before, rows()))
+
+    def test_the_last_proof_of_redundancy_counts(self, estate, expect):
+        estate.start("heir")
+        eventually(lambda: estate.status("heir")["proof"]["proved_ms"] == expect["proved_ms"])
+        assert not estate.status("heir")["proof"]["global_parity_unchecked"]
+
+    def test_a_migration_is_known_to_be_complete_without_its_old_store(self, estate, expect):
+        estate.start("heir")
+        estate.cli("heir", "move all worn --check")
+        estate.cli("heir", "move verify worn.proof")
+        then, = (facts for path, facts in expect["worn"]["contents"].items() if path.startswith("worn/k "))
+        assert md5(estate.raw("heir").get("worn", "k").body) == then["md5"]
+
+    def test_an_erasure_knows_that_it_has_erased_the_copy_too(self, estate):
+        estate.start("heir")
+        assert estate.ask("heir", "erase show 1")["erasures"][0]["shared_then_erased"] == 1
+
+    def test_an_upload_with_a_hidden_part_is_completed(self, estate, expect):
+        estate.start("heir")
+        s3, upload, sealed = estate["heir"].client(), expect["hidden_part"], (estate.folder / "text.sealed").read_bytes()
+        first = s3.upload_part(**upload["where"], PartNumber=1, Body=sealed[:upload["begins"]])["ETag"]
+        s3.complete_multipart_upload(**upload["where"], MultipartUpload={"Parts": [
+            {"PartNumber": 1, "ETag": first}, {"PartNumber": 2, "ETag": upload["etag"]}]})
+        assert estate.raw("heir").get("sealed", "k").body == sealed
+
+    def test_a_version_without_a_replica_stays_failed(self, estate, expect):
+        estate.start("heir")
+        assert estate["heir"].client().head_object(**expect["lacking"])["ReplicationStatus"] == "FAILED"
+
+    def test_the_audit_log_goes_on_hiding_a_prefix(self, estate, expect):
+        estate.start("plant")
+        assert estate.ask("plant", f"edge fetch --id {expect['hidden_fetch']}")["prefix"] == "clips/anna"
+        log = estate.cli("plant", "audit ls --json")
+        assert " with_prefix" in log and "anna" not in log
+        estate.cli("plant", "audit verify")

@@ -61,8 +61,8 @@ class Plain(http.server.ThreadingHTTPServer):
     hidden = ("x-godwit-", "server", "x-amz-request-id", "transfer-encoding", "connection")
     headers = {}
 
-    def __init__(self, behind):
-        super().__init__(("127.0.0.1", 0), Request)
+    def __init__(self, behind, port=0):
+        super().__init__(("127.0.0.1", port), Request)
         self.behind, self.port = behind, self.server_port
         self.url = f"http://127.0.0.1:{self.port}"
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
@@ -98,9 +98,9 @@ class Minio(Plain):
 class Folders(Plain):
     """A store on a file system, where each write changes the bucket's date."""
 
-    def __init__(self, behind):
+    def __init__(self, behind, port=0):
         self.changes = collections.Counter()
-        super().__init__(behind)
+        super().__init__(behind, port)
 
     def changes_date(self, request):
         return request.command in ("PUT", "DELETE")

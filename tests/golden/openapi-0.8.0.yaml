@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Godwit, all below /-/
-  version: 0.4.0
+  version: 0.8.0
   description: |
     What the command line and the console ask beside S3. S3 itself is in docs/reference/S3.md.
 
@@ -12,6 +12,15 @@ info:
     a body is an error, except in a device's own requests. Errors are S3's: XML
     with Code and Message; nothing has changed then. Members may come to be more: who
     reads an answer leaves out what he does not know.
+
+    An unknown query parameter is ignored. But a change is refused if it has `dry-run` in another spelling, or on a
+    route without a dry run.
+
+    A boolean parameter is on if it is `true`, in any case, or `1`. The values `false`, `0`, `no` and `off` also turn off `update`,
+    `revoke`, `force`, `live` and the switches of /-/master-keys. Any other switch that needs no value, such as `dry-run`,
+    `check` or `drill`, is on whatever its value.
+
+    Any JSON answer may have `notices`, a list of warnings in words, which a front end should show.
 servers:
   - url: http://127.0.0.1:9000
 security:
@@ -58,7 +67,7 @@ paths:
     get:
       operationId: Health
       tags: [health]
-      summary: Is all well on this server, and if not, what is to be done?
+      summary: Is the store healthy, and if not, what is to be done?
       security: []
       parameters:
         - {name: detail, in: query, allowEmptyValue: true, description: "Every check", schema: {type: string}}
@@ -76,6 +85,7 @@ paths:
       summary: The web page; its files are below this path
       description: >-
         /-/console/buckets and /-/console/permissions tell the console what the user may use.
+        /-/console/principal gives it the ARN for a name, and /-/console/warnings the warnings about S3 settings.
         They need a signature but no permission, and may change with the console.
         /-/console/sign-in names the identity providers, and needs no signature.
       security: []
@@ -144,7 +154,7 @@ paths:
     get:
       operationId: AdminLost
       tags: [buckets]
-      summary: Objects that cannot be read, page by page
+      summary: Objects and unfinished uploads that cannot be read, page by page
       parameters:
         - {$ref: "#/components/parameters/bucket"}
         - {name: prefix, in: query, schema: {type: string}}
@@ -172,10 +182,14 @@ paths:
       operationId: AdminCatalogue
       tags: [cluster]
       summary: A backup of the catalogue
+      parameters:
+        - {name: unconfirmed, in: query, description: "Let the backup end the alarm backup-needed when it is confirmed, and not when it is sent", schema: {type: string}}
+        - {name: confirm, in: query, description: "The header x-godwit-backup of an unconfirmed backup that is now safely stored; no backup is sent", schema: {type: string}}
       responses:
         "200":
           description: For `godwit catalogue restore`
-          content: {application/octet-stream: {}}
+          content: {application/octet-stream: {}, application/json: {schema: {type: object}}}
+        "400": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Error"}
     post:
       operationId: AdminCatalogueShrink
@@ -202,7 +216,9 @@ paths:
         - {name: remote, in: query, required: true, description: The caller must be among its users or an administrator of remotes, schema: {type: string}}
         - {name: path, in: query, required: true, description: BUCKET or BUCKET/PREFIX, schema: {type: string}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200":
+          description: It is done; a warning names a bucket whose residency covers the catalogue
+          content: {application/json: {schema: {type: object, properties: {warning: {type: string}}}}}
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
@@ -355,6 +371,29 @@ paths:
         - {name: paused, in: query, required: true, schema: {type: boolean}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
+  /-/jobs/run:
+    post:
+      operationId: AdminJobRun
+      tags: [cluster]
+      summary: Start a round of a background job, here and at the leader
+      description: The answer is 412 if the job is paused, and 503 if the leader does not answer.
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}, description: "As jobs of /-/status has it"}
+        - {name: wait, in: query, schema: {type: boolean}, description: "Answer when the round has ended, or after ten seconds"}
+        - {name: request, in: query, schema: {type: integer}, description: "From an earlier answer, to ask about that round instead of starting another"}
+      responses:
+        "200":
+          description: Whether a round that began after the request has ended
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [name, request, done]
+                properties:
+                  name: {type: string}
+                  request: {type: integer}
+                  done: {type: boolean}
+                  warning: {type: string, description: "Why deletion is paused, if it is"}
   /-/clock:
     get:
       operationId: AdminClock
@@ -404,7 +443,8 @@ paths:
       tags: [users]
       summary: All users but root
       parameters:
-        - {name: name, in: query, description: Only this user, schema: {type: string}}
+        - {name: name, in: query, description: "Only the user that this name means. A bare name means an account, or else a user in root's account", schema: {type: string}}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give", schema: {type: string}}
       responses:
         "200":
           description: With their policies
@@ -415,11 +455,27 @@ paths:
                 required: [users]
                 properties:
                   users: {type: array, items: {$ref: "#/components/schemas/User"}}
+                  name_warning: {$ref: "#/components/schemas/NameWarning"}
     post:
       operationId: AdminUserPut
       tags: [users]
       summary: Make a user with a key, or (update) give one another policy
+      description: >-
+        With import, it creates or updates one item of MinIO's export in root's account. The body then
+        has the strings name, source, policy and secret_key; for a user also groups, an array of names;
+        and for a key also user and expires. That needs AdminGroupPut or AdminKeyPut too, AdminGroupJoin
+        for groups, and AdminKeyRemove to revoke a key. Only root may import a root-key, which needs a
+        policy, and whose user must be an access key of root.
+        With the member removed set to "skip", it leaves out a user or key that was removed here.
+        A policy is sent as MinIO has it, needs AdminGroupPut, and is created only if its name is free.
       parameters:
+        - {name: import, in: query, schema: {type: string, enum: [group, policy, user, key, root-key]}}
+        - {name: compare, in: query, allowEmptyValue: true, description: "import: answer with the rights of a user or group that no import has made, and let imported users join such a group. With the value accept, an account may have other rights too", schema: {type: string}}
+        - {name: label, in: query, description: "import: the name of a key, unless it has one here", schema: {type: string, maxLength: 256}}
+        - {name: description, in: query, description: "import: the description of a key, unless it has one here", schema: {type: string, maxLength: 256}}
+        - {name: parts, in: query, description: "import: which of MinIO's policies the policy consists of (store/identity/minio_parts.h)", schema: {type: string}}
+        - {name: revoke, in: query, allowEmptyValue: true, description: "import: disable the user or group, or remove the key", schema: {type: string}}
+        - {name: check, in: query, allowEmptyValue: true, description: "import: change nothing", schema: {type: string}}
         - {name: update, in: query, allowEmptyValue: true, schema: {type: string}}
         - {name: unique, in: query, allowEmptyValue: true, description: Refuse an account whose name differs from another only by case, schema: {type: string}}
       requestBody: {$ref: "#/components/requestBodies/User"}
@@ -432,6 +488,7 @@ paths:
                 anyOf:
                   - {$ref: "#/components/schemas/NewKey"}
                   - {$ref: "#/components/schemas/Nothing"}
+                  - {type: object, required: [change], properties: {change: {enum: [none, created, updated, revoked]}, removed: {type: boolean, description: "The user or key had been removed here"}, rights: {type: string, description: "With compare: a JSON array of the policies that apply here, or empty"}, differs: {type: boolean, description: "The policy of this name here is another one"}}}
                   - type: object
                     required: [warning]
                     properties:
@@ -476,15 +533,19 @@ paths:
     post:
       operationId: AdminApply
       tags: [users]
-      summary: Judge a bucket, or create or update a user, of the file of godwit apply (docs/start/APPLY.md)
-      description: Only for a permanent key of root. A request about a bucket changes nothing.
+      summary: Judge a bucket, or create or update a user, of the file of godwit apply (docs/reference/APPLY.md)
+      description: Only for a permanent key of root. A request about a bucket changes nothing, except with retain.
       parameters:
         - {name: bucket, in: query, description: "Give bucket or user", schema: {type: string}}
         - {name: user, in: query, description: "Its name in root's account", schema: {type: string}}
         - {name: check, in: query, allowEmptyValue: true, description: "Change nothing", schema: {type: string}}
+        - {name: more, in: query, allowEmptyValue: true, description: "With user: the request for another user follows, so a success does not wait until all servers have the change. The last request waits for all of them", schema: {type: string}}
         - {name: ec, in: query, description: "What the bucket is to get", schema: {type: string}}
         - {name: compression, in: query, description: "What the bucket is to get", schema: {type: string}}
         - {name: unversioned, in: query, allowEmptyValue: true, description: "The bucket is to have no versioning", schema: {type: string}}
+        - {name: retain, in: query, allowEmptyValue: true, description: "The body is the bucket's next policy. Give each version the governance retention that it would lose by that", schema: {type: string}}
+        - {name: slice, in: query, description: "With retain: only about so many versions", schema: {type: integer}}
+        - {name: slice-after, in: query, description: "The slice_next of the previous answer", schema: {type: string}}
       requestBody:
         required: true
         content:
@@ -506,9 +567,12 @@ paths:
                 properties:
                   exists: {type: boolean}
                   document: {type: string, description: "The text of its policy, or empty"}
+                  can_retain: {type: boolean, description: The server knows the parameter retain}
+                  slice_next: {type: string, description: "Where the next slice begins; empty after the last one"}
                   ec: {type: string, description: "As it was set for the bucket, or default"}
                   compression: {type: string, description: "Likewise"}
-                  settings: {type: object, description: "The bucket's versioning, object-lock, encryption and publicAccessBlock as S3's documents, or empty; and an empty acl unless that is public"}
+                  settings: {type: object, description: "The bucket's versioning, object-lock, encryption, cors, lifecycle and publicAccessBlock as S3's documents, or empty; and an empty acl unless that is public"}
+                  unknown_principals: {type: array, items: {type: object, required: [user, warning]}, description: "Those in bucket_policy that name nobody; user is who would have that ARN in root's account, or empty"}
                   changes: {type: string, description: "A line for each of the user's keys that is added or changed"}
                   warnings: {type: string, description: "A line for each thing about the user that stays as it is"}
         "400": {$ref: "#/components/responses/Error"}
@@ -518,6 +582,9 @@ paths:
       operationId: AdminGroups
       tags: [users]
       summary: All groups, with their policies and members
+      parameters:
+        - {name: name, in: query, description: Only the group that this name means, schema: {type: string}}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give", schema: {type: string}}
       responses:
         "200":
           description: In order of their names
@@ -527,6 +594,7 @@ paths:
                 type: object
                 required: [groups]
                 properties:
+                  name_warning: {$ref: "#/components/schemas/NameWarning"}
                   groups:
                     type: array
                     items:
@@ -536,11 +604,14 @@ paths:
                         name: {type: string}
                         created_ms: {type: integer}
                         policy: {type: string, description: "An IAM policy, as text; \"\": none; of ACCOUNT/NAME, which the IAM API made, all that it keeps of it"}
+                        imported: {type: boolean, description: It came from MinIO}
+                        state: {enum: [active, disabled]}
                         members: {type: array, items: {type: string}}
+        "404": {$ref: "#/components/responses/Error"}
     post:
       operationId: AdminGroupPut
       tags: [users]
-      summary: Make a group, or (update) give one another policy
+      summary: Make a group, or (update) give one another policy. A group /NAME or ACCOUNT/NAME holds users, any other holds accounts
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: update, in: query, allowEmptyValue: true, schema: {type: string}}
@@ -548,7 +619,7 @@ paths:
         description: The policy; empty for none
         content: {application/json: {schema: {type: object}}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/GroupChanged"}
         "412": {$ref: "#/components/responses/Error"}
     delete:
       operationId: AdminGroupRemove
@@ -557,7 +628,7 @@ paths:
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/GroupChanged"}
         "404": {$ref: "#/components/responses/Error"}
   /-/groups/members:
     post:
@@ -578,7 +649,7 @@ paths:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: user, in: query, required: true, schema: {type: string}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/GroupChanged"}
         "404": {$ref: "#/components/responses/Error"}
   /-/keys:
     get:
@@ -588,6 +659,7 @@ paths:
       parameters:
         - {name: user, in: query, description: "NAME, ACCOUNT/NAME or root", schema: {type: string}}
         - {name: all, in: query, allowEmptyValue: true, description: The keys of all users, schema: {type: string}}
+        - {name: removal, in: query, description: "List no key, but the notices that the removal of this one would give", schema: {type: string}}
         - {name: own, in: query, allowEmptyValue: true, description: "The keys of the person who signed in; needs no permission", schema: {type: string}}
       responses:
         "200":
@@ -609,6 +681,7 @@ paths:
                         state: {enum: [active, disabled, expired, unreadable], description: "unreadable: this server cannot decrypt the secret"}
                         key_policy: {type: string, description: "\"\": none"}
                         expires_ms: {type: integer, description: "0: never"}
+                        imported: {type: boolean, description: "It was a service account in MinIO"}
                         used_ms: {type: integer, description: "Up to ten minutes before the last use; 0: none is recorded"}
                         created_ms: {$ref: "#/components/schemas/Ms"}
         "404": {$ref: "#/components/responses/Error"}
@@ -672,7 +745,8 @@ paths:
                       changed_ms: {$ref: "#/components/schemas/Ms"}
                       clean: {type: boolean}
                       unclean: {type: array, items: {type: integer}, description: "Servers with traces of the one before"}
-                      aside: {type: string, description: "As of an erasure"}
+                      aside: {type: string, description: "What you must remove on this server: an old catalogue as for an erasure, or a master.key that a provided key has replaced"}
+                      unused_key: {type: boolean, description: "This server's master.key keeps an unused key until the next rotation"}
                   secrets:
                     type: object
                     description: The secrets of access keys, event targets and site groups
@@ -774,6 +848,7 @@ paths:
       tags: [buckets]
       summary: Up to 1,000 events that a target has refused as invalid
       parameters:
+        - {name: after, in: query, description: The next of the previous page, schema: {type: string}}
         - {name: name, in: query, required: true, schema: {type: string}}
       responses:
         "200":
@@ -784,6 +859,7 @@ paths:
                 type: object
                 required: [total, refused]
                 properties:
+                  next: {type: string, description: Missing on the last page}
                   total: {$ref: "#/components/schemas/Count"}
                   refused:
                     type: array
@@ -958,7 +1034,8 @@ paths:
           application/json:
             schema:
               type: object
-              required: [name, url, region, access_key, secret]
+              required: [name]
+              description: A new remote needs url, access_key and secret. An existing one keeps what is not named.
               properties:
                 name: {type: string, maxLength: 63}
                 url: {type: string, maxLength: 1024}
@@ -967,6 +1044,7 @@ paths:
                 secret: {type: string, maxLength: 128}
                 users: {type: string, maxLength: 4096, description: "Who may replicate to it (docs/reference/ACCESS.md), separated by commas, or *"}
                 accept: {type: string, description: "What may be lost in a store other than Godwit or MinIO: ids,times"}
+                assume: {type: string, enum: ["", literal-keys], description: "What to assume where it cannot be tested"}
                 ca: {type: string, description: "The only CA certificates to trust for it, as PEM of up to 32 KiB. Empty: the system's. Absent: as before"}
       responses:
         "200":
@@ -1014,7 +1092,7 @@ paths:
       operationId: AdminRemoteAccept
       tags: [buckets]
       summary: Take the store that answers at a remote's address, and check the remote's links
-      description: "docs/operate/LINKS.md. The remote of a site cannot be accepted."
+      description: "docs/operate/REMOTES.md. The remote of a site cannot be accepted."
       parameters:
         - {name: name, in: query, required: true, description: "Of the remote", schema: {type: string}}
       responses:
@@ -1050,6 +1128,8 @@ paths:
       operationId: AdminLinks
       tags: [buckets]
       summary: Linked buckets, and what they still owe
+      parameters:
+        - {name: review, in: query, description: "Only this bucket, with a notice if its destination lacks Object Lock", schema: {type: string}}
       responses:
         "200":
           description: "docs/operate/LINKS.md"
@@ -1086,6 +1166,9 @@ paths:
       operationId: AdminMoves
       tags: [buckets]
       summary: Buckets that are being moved in from other stores
+      parameters:
+        - {name: bucket, in: query, description: "Only the move of this bucket", schema: {type: string}}
+        - {name: migration, in: query, description: "The name of a remote, which need not exist. The answer then has migration too", schema: {type: string}}
       responses:
         "200":
           description: "docs/start/MOVE.md"
@@ -1096,6 +1179,8 @@ paths:
                 required: [moves]
                 properties:
                   moves: {type: array, items: {$ref: "#/components/schemas/Move"}}
+                  migration: {$ref: "#/components/schemas/Migration"}
+        "412": {$ref: "#/components/responses/Error"}
     post:
       operationId: AdminMove
       tags: [buckets]
@@ -1103,15 +1188,22 @@ paths:
       description: >-
         It only records the request, which the leader's jobs carry out. The bucket must exist
         in both stores. It copies no bucket settings; godwit move does that by S3 requests.
+        catch-up makes a last pass over a frozen store, and another that confirms it. Once that
+        has set caught_up, cutover switches the bucket at once.
         keep-key makes the remote's key a further key of root, which only root may do, and
         answers with access_key and added; that is false if the key works here already.
+        record stores that the migration from the remote has reached a stage, and is refused
+        unless its moves show that.
       parameters:
-        - {name: action, in: query, required: true, schema: {type: string, enum: [start, switch, prove, end, keep-key]}}
+        - {name: action, in: query, required: true, schema: {type: string, enum: [start, catch-up, cutover, switch, prove, end, keep-key, record]}}
+        - {name: stage, in: query, description: "record: the stage, as in Migration. An earlier one than the recorded changes nothing", schema: {type: string, enum: [open, proved, complete]}}
         - {name: remote, in: query, required: true, schema: {type: string}}
-        - {name: bucket, in: query, description: "Required, except for keep-key", schema: {type: string}}
-        - {name: force, in: query, description: "start: the caller has copied the settings again; switch: even if versions fail or settings have changed; end: without a last pass", schema: {type: boolean}}
+        - {name: bucket, in: query, description: "Required, except for keep-key and record", schema: {type: string}}
+        - {name: force, in: query, description: "start: the caller has copied the settings again; switch: even if versions fail or settings have changed; prove: accept this store's side of conflicts; end: without a last pass", schema: {type: boolean}}
         - {name: rate, in: query, description: "start: the bytes a second that fetching and proofs may read; 0: any. Without it, the rate stays", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
         - {name: all, in: query, description: "start: all buckets of the remote are being moved, so a new one stops the switch", schema: {type: boolean}}
+        - {name: rules, in: query, description: "start: sets copies_rules", schema: {type: boolean}}
+        - {name: no_events, in: query, description: "start: sets no_events", schema: {type: boolean}}
         - {name: left_out, in: query, description: "start: a line for each setting that the caller has not copied", schema: {type: string}}
         - {name: bytes, in: query, description: "prove: compare all bytes too", schema: {type: boolean}}
       responses:
@@ -1135,7 +1227,7 @@ paths:
         "200":
           description: >-
             A JSON Web Signature (Ed25519). Its payload has godwit ("move proof"), cluster, bucket,
-            old_store, began, done, bytes_compared, complete, and the members of MoveTally.
+            old_store, began, done, bytes_compared, complete, conflicts_accepted, and the members of MoveTally.
           content:
             application/jose: {schema: {type: string}}
         "404": {$ref: "#/components/responses/Error"}
@@ -1148,18 +1240,27 @@ paths:
       parameters:
         - {name: remote, in: query, required: true, schema: {type: string}}
         - {name: bucket, in: query, schema: {type: string}}
-        - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication, quota, acl, publicAccessBlock, ownershipControls, logging, inventory, uploads]}}
+        - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication, quota, acl, publicAccessBlock, ownershipControls, logging, inventory, uploads, rules]}}
+        - {name: space, in: query, description: "In place of setting: measure the space that the move of the bucket needs here", schema: {type: boolean}}
+        - {name: count, in: query, description: "In place of setting: compare MinIO's own count of the bucket's objects with the last pass of its move", schema: {type: boolean}}
+        - {name: list, in: query, description: "In place of bucket: the document is another Godwit's answer to GET /-/LIST", schema: {type: string, enum: [usage, erasures, devices, devices/groups]}}
+        - {name: after, in: query, description: "With list: where its page begins", schema: {type: string}}
+        - {name: id, in: query, description: "With list: one erasure, and the versions that it waits for", schema: {type: integer}}
       responses:
         "200":
-          description: Without bucket it has buckets, and otherwise document
+          description: With space it has needed_bytes, and with count it has late and counted_ms. Without bucket and list it has buckets, and otherwise document
           content:
             application/json:
               schema:
                 type: object
                 properties:
                   buckets: {type: array, items: {type: object, properties: {name: {type: string}}}}
-                  document: {type: string, description: "As S3 gives it, or for quota as the store's admin API does; empty if there is none"}
+                  document: {type: string, description: "As S3 gives it, or for quota and rules as the store's admin API does; empty if there is none"}
                   minio: {type: boolean, description: "Present and true if the document is a policy from MinIO"}
+                  late: {type: boolean, description: "The old store gives a count, and a proof would fail because of it"}
+                  counted_ms: {type: integer, description: "The time of that count by the old store's clock, or 0"}
+                  needed_bytes: {type: integer, description: "What the move has yet to store, including parity. Until its first pass has finished, this is an estimate that may be too low"}
+                  spare_bytes: {type: integer, description: "What the drives can take before only the space for uploads is left. It is absent if a drive's space is unknown"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
   /-/classes:
@@ -1185,7 +1286,7 @@ paths:
                         state: {enum: [open, emptying, empty]}
                         trouble: {type: string, description: "Why moves are failing, or empty"}
                         read_trouble: {type: string, description: "Why this server's reads from the remote are failing, or empty"}
-                        rules_unread: {type: boolean, description: "The remote refuses to show its lifecycle rules"}
+                        rules_unread: {type: boolean, description: "The remote refuses to show its lifecycle rules or its bucket's policy"}
                       oneOf:
                         - required: [ec, drives, label]
                         - required: [remote, bucket, prefix, piece_bytes, keep_ms, read_max, check_ms, checked_ms, runs, bytes, to_delete, missing]
@@ -1263,7 +1364,7 @@ paths:
         - {name: alone, in: query, description: "Report only on this cluster", schema: {type: boolean}}
       responses:
         "200":
-          description: "docs/operate/LINKS.md"
+          description: "docs/operate/SITES.md"
           content:
             application/json:
               schema:
@@ -1272,7 +1373,10 @@ paths:
                 properties:
                   cluster: {type: string}
                   digest: {type: integer, description: "Equal at sites that know the same changes"}
+                  shares_rules: {type: boolean}
+                  can_block_sse_c: {type: boolean, description: "False while a server of this site is too old to enforce BlockedEncryptionTypes"}
                   owed: {type: integer, description: "Changes that this cluster has yet to send or apply"}
+                  unchecked: {type: integer, description: "Buckets whose link to the other sites is yet to be made or checked"}
                   trouble: {type: string}
                   sites:
                     type: array
@@ -1289,7 +1393,11 @@ paths:
     post:
       operationId: AdminSiteJoin
       tags: [buckets]
-      summary: Join the site group of another cluster; only root may
+      summary: Join the site group of another cluster, or change this site's address; only root may
+      parameters:
+        - {name: share-rules, in: query, description: "Experimental: the sites also share their buckets' rules", schema: {type: boolean}}
+        - {name: report, in: query, description: "Without it, the answer has no members", schema: {type: boolean}}
+        - {name: erasures_timeout_ms, in: query, description: "How long a site that returns may look for what the group has erased", schema: {type: integer, default: 15000}}
       requestBody:
         required: true
         content:
@@ -1306,7 +1414,15 @@ paths:
                 ca: {type: string, description: "The CA certificates for url, as PEM. Default: the system's"}
                 own_ca: {type: string, description: "The same for own_url. Default: the CA of --tls auto if it fits, or else the system's"}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200":
+          description: "docs/operate/SITES.md"
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  revoked: {type: array, items: {type: string}, description: "What one side had revoked, and the other now loses"}
+                  address: {type: string, description: "The new address of a site that was in the group already"}
         "400": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
     delete:
@@ -1320,12 +1436,72 @@ paths:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/site/rotate:
+    post:
+      operationId: AdminSiteRotate
+      tags: [buckets]
+      summary: Have all sites replace the secrets with which they sign; only root may
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/site/rules:
+    get:
+      operationId: AdminSiteRules
+      tags: [buckets]
+      summary: "Between sites: the buckets and their rules"
+      responses:
+        "200":
+          description: "docs/internals/WIRE.md"
+          content:
+            application/octet-stream: {}
+        "412": {$ref: "#/components/responses/Error"}
+    post:
+      operationId: AdminSiteShareRules
+      tags: [buckets]
+      summary: "Experimental: have all sites share their buckets' rules; only root may"
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/site/devices:
+    get:
+      operationId: AdminSiteDevices
+      tags: [buckets]
+      summary: "Between sites: the devices that may hold data from before an erasure"
+      parameters:
+        - {name: bucket, in: query, required: true, schema: {type: string}}
+        - {name: device, in: query, schema: {type: string}}
+        - {name: age, in: query, description: "Of the erasure, in milliseconds", schema: {type: integer, minimum: 0}}
+        - {name: selector, in: query, description: "1 version, 2 key, 3 prefix, 4 subject, 5 device", schema: {type: integer, minimum: 1, maximum: 5}}
+        - {name: key, in: query, schema: {type: string}}
+        - {name: selection, in: query, description: "Its digest, as in a device's orders; absent for an export", schema: {type: string}}
+        - {name: ca, in: query, description: "The fingerprint of a CA's key. It asks instead for the unfinished erasures of that CA's device, whose prefix is in key.", schema: {type: string}}
+        - {name: number, in: query, description: "Of that device", schema: {type: integer, minimum: 0}}
+        - {name: enrolled, in: query, description: "It asks instead for the bucket's devices that have reported since their enrolment", schema: {type: string}}
+      responses:
+        "200":
+          description: "As in the member left of an erasure"
+          content:
+            application/json:
+              schema:
+                type: object
+                anyOf: [{required: [devices, revoked_devices, device_names]}, {required: [former]}, {required: [enrolled]}]
+                properties:
+                  enrolled: {type: array, items: {type: object, required: [place, age_ms]}, description: "The name and prefix of each, and the age of its enrolment"}
+                  former: {type: object, description: "As in a device's orders"}
+                  devices: {type: integer}
+                  revoked_devices: {type: integer}
+                  device_names: {type: array, maxItems: 10, items: {type: string}}
+                  in_transit: {type: boolean}
+                  kept: {$ref: "#/components/schemas/KeptLeft"}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
   /-/site/items:
     get:
       operationId: AdminSiteOffer
       tags: [buckets]
       summary: "Between sites: everything that the group shares, with secret keys"
       parameters:
+        - {name: rules, in: query, description: "The joining cluster can share rules", schema: {type: boolean}}
         - {name: stored, in: query, description: "For a site of the group that catches up, and not for a join", schema: {type: boolean}}
       responses:
         "200":
@@ -1349,6 +1525,8 @@ paths:
       operationId: AdminSiteInvite
       tags: [buckets]
       summary: "Between sites: accept the key of a cluster that joins"
+      parameters:
+        - {name: bucket, in: query, description: "Instead say which of its versions are erased, in binary; see docs/internals/WIRE.md", schema: {type: string}}
       requestBody:
         required: true
         content:
@@ -1408,6 +1586,11 @@ paths:
       summary: Entries of the log, a line each; or (state) its settings
       parameters:
         - {name: state, in: query, allowEmptyValue: true, schema: {type: string}}
+        - {name: sign, in: query, allowEmptyValue: true, description: "With state: sign the last entry first", schema: {type: string}}
+        - {name: account, in: query, description: "With state: a name to look up", schema: {type: string}}
+        - {name: verify, in: query, description: "With state: check one page on the way to the checkpoint with this number", schema: {type: integer}}
+        - {name: resume, in: query, description: "With verify: that member of the previous answer", schema: {type: string}}
+        - {name: rotated, in: query, allowEmptyValue: true, description: "With verify: accept up to 16 signing keys", schema: {type: string}}
         - {name: after, in: query, description: "Behind this number; without it from the head on", schema: {type: integer}}
         - {name: since, in: query, description: "From the last checkpoint before this time on, ms", schema: {type: integer}}
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 5000, default: 1000}}
@@ -1443,6 +1626,7 @@ paths:
       summary: The policy of a bucket; with a key, what it means for its versions
       parameters:
         - {$ref: "#/components/parameters/bucket"}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give", schema: {type: string}}
         - {name: key, in: query, schema: {type: string}}
       responses:
         "200":
@@ -1458,12 +1642,13 @@ paths:
                     required: [bucket, key, rules, listed, now_ms]
                     properties:
                       listed: {type: array, items: {$ref: "#/components/schemas/Judged"}}
+                      versions_hidden: {type: boolean, description: "The caller may neither list nor read the object, so listed is empty"}
     post:
       operationId: AdminPolicyPut
       tags: [buckets]
       summary: Let a policy hold for the bucket that it names
       parameters:
-        - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would mean", schema: {type: string}}
+        - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would mean. godwit:AdminPolicy is enough for that, but then versions are listed and counted only for a caller who may list them", schema: {type: string}}
         - {name: after, in: query, description: "Of a dry run: only more of what it lists, by the next of the answer before", schema: {type: string}}
         - {$ref: "#/components/parameters/slice"}
         - {$ref: "#/components/parameters/slice-after"}
@@ -1485,6 +1670,7 @@ paths:
                     properties:
                       due_in_day: {type: integer, description: "Versions that are not due yet, but would be within a day"}
                       due_later: {type: integer, description: "Versions that would be due after that"}
+                      without_purpose: {type: integer, description: "Versions that have none of the purposes that a rule demands"}
                       refused: {type: array, description: "Why apply would refuse it as things are", items: {type: string}}
                       listed: {type: array, items: {$ref: "#/components/schemas/Judged"}}
         "400": {$ref: "#/components/responses/Error"}
@@ -1505,7 +1691,7 @@ paths:
       summary: What was asked to be erased for ever, and how far it is
       parameters:
         - {name: id, in: query, schema: {type: integer}}
-        - {name: left, in: query, description: "With the id of a subject's erasure: say what it has not reached. The value all scans the bucket", schema: {enum: [devices, all]}}
+        - {name: left, in: query, description: "With an id: say what it has not reached. The value all scans the bucket", schema: {enum: [devices, all]}}
         - {name: replicas, in: query, description: "With the id of a finished erasure: ask the bucket's remotes, as for a receipt", schema: {type: string}}
         - {name: after, in: query, schema: {type: integer}}
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
@@ -1523,31 +1709,51 @@ paths:
                   replicas_may_remain: {type: array, items: {type: string}}
                   replicas_confirmed_at: {type: array, items: {type: string}}
                   replicas_passed_on_by: {type: array, items: {type: string}}
+                  folder_remains: {type: boolean, description: "With left, of one key: the folder of that name has other objects"}
                   old_store: {type: string, description: "As in the receipt"}
+                  report: {type: string, description: "With left: what is not erased, in lines of text"}
+                  gathered_lines_may_remain: {type: boolean, description: "With left, and in the receipt: the erased keys are under a gather rule, whose objects may hold their content too"}
+                  locked:
+                    type: object
+                    description: With left, and in an interim receipt. Without s3:ListBucketVersions, only the receipt names versions.
+                    required: [held, retained, versions]
+                    properties:
+                      versions: {type: array, maxItems: 1000, items: {type: object, required: [key, version, legal_hold, until_ms]}}
                   left:
                     type: object
                     required: [devices, device_names]
                     properties:
-                      devices: {type: integer, description: "Devices of the bucket that have not reported the delivery of all that they held at the request"}
+                      devices: {type: integer, description: "Devices of the bucket that have not reported the delivery of all that they held at the request, or have not confirmed the erasure. It is 0 for an erasure of keys, which has left only with kept."}
                       revoked_devices: {type: integer, description: "The same for revoked devices"}
                       device_names: {type: array, maxItems: 10, items: {type: string}}
+                      devices_not_counted_at: {type: array, items: {type: string}, description: "The URLs of sites, two-way links and a migration's old store, whose devices are missing from these counts"}
+                      unreachable_sites: {type: integer, description: "How many of those may yet answer"}
+                      in_transit: {type: boolean, description: "Another site has such devices, and has yet to send versions of the bucket"}
+                      kept: {$ref: "#/components/schemas/KeptLeft"}
                       later_versions: {type: integer, description: "Versions of the subject that arrived after the request"}
                       unsorted_versions: {type: integer, description: "Objects of gathered readings that are not sorted by the field"}
-                      unsorted_key: {type: string, description: "The first of them"}
+                      unsorted_key: {type: string, description: "The first of them. All such examples need s3:ListBucketVersions"}
+                      joint_versions: {type: integer, description: "Versions whose field has the value among others, between commas"}
+                      joint_key: {type: string, description: "The first of them"}
+                      encoded_versions: {type: integer, description: "Versions whose field has the value in another encoding: RFC 2047, percent signs or Latin-1"}
+                      encoded_key: {type: string, description: "The first of them"}
+                      unmarked_versions: {type: integer, description: "Versions below the prefix of an erased device that no device has marked"}
+                      unmarked_key: {type: string, description: "The first of them"}
                       scan_cut_short: {type: boolean, description: "The scan ended after 20 seconds, so the counts may be too low"}
     post:
       operationId: AdminErase
       tags: [erasures]
       summary: Erase by key, prefix, metadata or device
-      description: A bucket and one of key (with version), prefix, field with value, subject, and device; or start alone.
+      description: A bucket and one of key (with version), prefix, field with value, subject, and device; or start alone. It is refused if one of them has two values, or if it or hide-older is given only in another spelling, such as versionId.
       parameters:
         - {name: start, in: query, description: "The id of a finished erasure whose start_ms is not 0: remove its traces now", schema: {type: integer, minimum: 1}}
         - {name: bucket, in: query, schema: {type: string}}
         - {name: key, in: query, schema: {type: string}}
         - {name: version, in: query, schema: {type: string}}
+        - {name: hide-older, in: query, allowEmptyValue: true, description: "With version: let no older version become current", schema: {type: string}}
         - {name: prefix, in: query, schema: {type: string}}
         - {name: field, in: query, description: "a name of metadata", schema: {type: string}}
-        - {name: value, in: query, schema: {type: string}}
+        - {name: value, in: query, description: "With field, and only with it. An empty value selects the objects whose field is empty", schema: {type: string}}
         - {name: subject, in: query, description: "a value of the metadata that the bucket's policy names", schema: {type: string}}
         - {name: device, in: query, schema: {type: string}}
         - {name: reason, in: query, schema: {type: string}}
@@ -1566,8 +1772,12 @@ paths:
                   - type: object
                     required: [versions, keys_destroyed, bytes, held, retained, uploads]
                     properties:
+                      joint_versions: {type: integer, description: "As in left"}
                       beyond_folder: {type: integer, description: "Of a prefix that does not end in a slash: the versions and uploads that are neither that key nor in the folder of that name"}
+                      folder_remains: {type: boolean, description: "As in an erasure"}
+                      encoded_versions: {type: integer, description: "As in left"}
                       moves: {type: integer, description: "1 while the bucket is moved in, so that more may be covered"}
+                      keeping_devices: {type: integer, description: "Devices whose kept recordings it would reach, if any"}
                       slice_next: {type: string}
                       names: {type: array, items: {type: object, required: [key, bytes, modified_ms, delete_marker, postponed]}}
         "400": {$ref: "#/components/responses/Error"}
@@ -1595,8 +1805,8 @@ paths:
             is "not erased" if the bucket was ever moved in from another store, "none" if it never
             was, and "unknown" if the bucket has been deleted since. Its member drives is "wiped" or
             "not wiped", as in Erasure. A receipt without that member makes no claim about the drives.
-            docs/operate/LINKS.md explains its members that begin with replicas, and
-            docs/operate/ERASE.md its member catalogue_copies_may_remain. The receipt for a subject has the
+            docs/reference/REPLICATION.md explains its members that begin with replicas, and
+            docs/reference/ERASURES.md its member catalogue_copies_may_remain. The receipt for a subject or a device has the
             member left, as in AdminErasures but without names.
           content:
             application/jose: {}
@@ -1630,6 +1840,13 @@ paths:
                   versions: {type: array, items: {type: object, required: [key, version, latest, modified, size, etag]}}
                   unsorted_versions: {type: integer, description: "Objects of gathered readings in this page's range that are not sorted by the field"}
                   unsorted_key: {type: string, description: "The first of them, or empty"}
+                  joint_versions: {type: integer, description: "As in an erasure's left"}
+                  joint_key: {type: string, description: "As in an erasure's left"}
+                  encoded_versions: {type: integer, description: "As in an erasure's left"}
+                  encoded_key: {type: string, description: "As in an erasure's left"}
+                  devices: {type: integer, description: "As in an erasure's left; on the first page"}
+                  revoked_devices: {type: integer, description: "As in an erasure's left; on the first page"}
+                  kept: {$ref: "#/components/schemas/KeptLeft"}
                   next: {type: string}
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}
@@ -1678,6 +1895,8 @@ paths:
                 seal: {enum: [end-to-end, age, cluster]}
                 names: {type: boolean}
                 read: {type: boolean}
+                write_only: {type: boolean, description: "No deletions. The bucket needs versioning"}
+                merge: {type: object, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
                 expires_ms: {type: integer}
                 recipients: {type: array, maxItems: 7, description: "One at least, but with the seal cluster none", items: {type: string, pattern: "^age1"}}
       responses:
@@ -1691,6 +1910,7 @@ paths:
                 properties:
                   name: {type: string}
                   code: {type: string, pattern: "^gwe1\\."}
+                  warning: {$ref: "#/components/schemas/Ended"}
                   enrolled: {type: boolean, description: "A device of this name is enrolled, and has the new rights from now on"}
                   expires_ms: {$ref: "#/components/schemas/Ms"}
         "412": {$ref: "#/components/responses/Error"}
@@ -1717,12 +1937,15 @@ paths:
     post:
       operationId: AdminDevicePolicy
       tags: [devices]
-      summary: Set the policy of one device, of a group or of all devices (docs/start/EDGE.md)
+      summary: Set the policy of one device, of a group or of all devices (docs/operate/SETTINGS.md)
       parameters:
         - {name: name, in: query, description: "Give one of name, group and all", schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
         - {name: all, in: query, schema: {enum: ["true"]}}
-      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      requestBody:
+        required: true
+        description: 'The whole policy, or {"merge": PATCH} with a JSON Merge Patch (RFC 7396) of it'
+        content: {application/json: {schema: {type: object}}}
       responses:
         "200":
           description: The device's new version, or the name and version of each device that changed
@@ -1732,6 +1955,7 @@ paths:
                 type: object
                 properties:
                   version: {type: integer}
+                  warning: {$ref: "#/components/schemas/Ended"}
                   devices: {type: array, items: {type: object, required: [name, version]}}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
@@ -1744,7 +1968,79 @@ paths:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/Changed"}
+        "404": {$ref: "#/components/responses/Error"}
+  /-/devices/fetches:
+    post:
+      operationId: AdminFetch
+      tags: [devices]
+      summary: Ask a device or a group for the recordings of a period
+      description: This right also lets a user list, show and cancel their own requests.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [since_ms, until_ms]
+              properties:
+                device: {type: string, description: "Give one of device and group"}
+                group: {type: string}
+                since_ms: {type: integer, minimum: 0}
+                until_ms: {type: integer, minimum: 1}
+                prefix: {type: string, description: "It follows the device's own. With sealed names, it must be that of a keep rule"}
+                urgent: {type: boolean, description: "Ignore budgets, hours and metered links"}
+                uncertain: {type: boolean, description: "Also take objects with an unknown or unconfirmed date that may belong to the period"}
+                again: {type: boolean, description: "Also send objects that were delivered before"}
+      responses:
+        "200": {description: "The request", content: {application/json: {schema: {$ref: "#/components/schemas/Fetch"}}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+    get:
+      operationId: AdminFetches
+      tags: [devices]
+      summary: List requests and triggers, newest first, or show one
+      parameters:
+        - {name: id, in: query, description: "Show this one; after and max then apply to its devices", schema: {type: string}}
+        - {name: device, in: query, description: "Those in which this device takes part", schema: {type: string}}
+        - {name: group, in: query, schema: {type: string}}
+        - {name: after, in: query, description: "The member next of the previous answer", schema: {type: string}}
+        - {name: max, in: query, description: "0 only with id", schema: {type: integer, minimum: 0, maximum: 1000, default: 100}}
+      responses:
+        "200":
+          description: In a list, the request to a group has no devices but the one that was asked about
+          content:
+            application/json:
+              schema:
+                anyOf:
+                  - {$ref: "#/components/schemas/Fetch"}
+                  - type: object
+                    required: [now_ms, fetches]
+                    properties:
+                      fetches: {type: array, items: {$ref: "#/components/schemas/Fetch"}}
+                      next: {type: string, description: "Only if more follow"}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: AdminFetchCancel
+      tags: [devices]
+      summary: Cancel a request for the devices that have not finished it. A trigger cannot be cancelled
+      parameters:
+        - {name: id, in: query, required: true, schema: {type: string}}
+      responses:
+        "200": {description: "The request", content: {application/json: {schema: {$ref: "#/components/schemas/Fetch"}}}}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/devices/kept:
+    get:
+      operationId: AdminKept
+      tags: [devices]
+      summary: Show which periods a device holds
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+      responses:
+        "200": {description: "As of reported_ms", content: {application/json: {schema: {$ref: "#/components/schemas/Holdings"}}}}
         "404": {$ref: "#/components/responses/Error"}
   /-/devices/groups:
     get:
@@ -1778,7 +2074,7 @@ paths:
           application/json:
             schema:
               type: object
-              required: [name, bucket]
+              required: [name]
               properties:
                 name: {type: string}
                 bucket: {type: string}
@@ -1786,9 +2082,11 @@ paths:
                 names: {type: boolean, description: "Devices seal the names of objects. The prefix must then be sealed, and end in /"}
                 seal: {enum: [end-to-end, age, cluster]}
                 read: {type: boolean}
+                write_only: {type: boolean, description: "No deletions. The bucket needs versioning"}
+                merge: {type: object, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
                 recipients: {type: array, maxItems: 7, items: {type: string, pattern: "^age1"}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/Changed"}
     delete:
       operationId: AdminDeviceGroupRemove
       tags: [devices]
@@ -1912,9 +2210,9 @@ paths:
       tags: [device itself]
       summary: A certificate for a code
       security: []
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [code, request]}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [code, request], properties: {former: {type: object}, sealed_to: {type: array, maxItems: 64, items: {type: string}}}}}}}
       responses:
-        "200": {description: "Number, certificate, CA and settings", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "Number, certificate, CA and settings, in `parcel` the group's parcel if it has recipients, in `former` the unfinished erasures of that enrolment, and in `opens` the keys of sealed_to that the store has", content: {application/json: {schema: {type: object}}}}
         "403": {$ref: "#/components/responses/EdgeError"}
   /-/edge/v1/renew:
     post:
@@ -1946,6 +2244,32 @@ paths:
       responses:
         "204": {description: "x-godwit-policy names the version that it should obey"}
         "403": {$ref: "#/components/responses/EdgeError"}
+  /-/edge/v1/listen:
+    get:
+      operationId: EdgeListen
+      tags: [device itself]
+      summary: Which recordings the cluster wants from it (docs/internals/WIRE.md)
+      security: [{certificate: []}]
+      parameters:
+        - {name: seen, in: query, description: "The tag of the last answer", schema: {type: string}}
+        - {name: wait, in: query, description: "Seconds for which to wait for a change", schema: {type: integer, minimum: 0, maximum: 900, default: 240}}
+      responses:
+        "200": {description: "Its signed orders", content: {application/json: {schema: {type: object, required: [tag, policy_version, time_ms, document, signature]}}}}
+        "204": {description: "Nothing has changed"}
+        "400": {$ref: "#/components/responses/EdgeError"}
+        "403": {$ref: "#/components/responses/EdgeError"}
+  /-/edge/v1/kept:
+    post:
+      operationId: EdgeKept
+      tags: [device itself]
+      summary: What it holds, and how far its requests are (docs/internals/WIRE.md)
+      security: [{certificate: []}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "204": {description: "It is stored"}
+        "400": {$ref: "#/components/responses/EdgeError"}
+        "403": {$ref: "#/components/responses/EdgeError"}
+        "413": {$ref: "#/components/responses/EdgeError"}
   /-/edge/v1/settings:
     get:
       operationId: EdgeSettings
@@ -1986,10 +2310,16 @@ components:
               kind: {enum: [tenant, colleague], description: "Of an account. The default is colleague; with unique, the kind is unknown and acts as colleague. With update, it changes the kind and keeps the policy."}
               attach: {type: string, description: "With account or update: managed or ready-made policies, separated by commas"}
               detach: {type: string, description: "With update: names or ARNs of attached policies, separated by commas. An update with attach or detach keeps the user's own policy unless it has the member policy."}
-              access_key: {type: string, description: "A fresh one when none is said"}
+              access_key: {type: string, description: "A fresh one when none is said. An update changes no key, and is refused if it has nothing but a key and would remove a policy"}
               secret_key: {type: string}
   responses:
     Text: {description: "A line or more", content: {text/plain: {}}}
+    Changed:
+      description: It is done
+      content: {application/json: {schema: {type: object, properties: {warning: {$ref: "#/components/schemas/Ended"}}}}}
+    GroupChanged:
+      description: It is done
+      content: {application/json: {schema: {type: object, properties: {warning: {type: string, description: "Accounts are left without rights"}}}}}
     Done:
       description: It is done
       content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}
@@ -2010,7 +2340,11 @@ components:
         kept: {enum: ["", hold, retention]}
         mode: {enum: [none, governance, compliance]}
         at_end: {enum: [delete, erase]}
+        own_lock: {type: object, required: [hold, compliance_ms, governance_ms], description: Its locks without those of rules}
+        lifecycle: {type: object, required: [rule, ends_ms, at_end], description: "With key: a lifecycle rule that will hide or delete it earlier"}
     Nothing: {type: object}
+    NameWarning: {type: string, description: "Any answer about a named user or group has this member if that name has two meanings"}
+    Ended: {type: string, description: "The settings of devices that the change has ended, if any"}
     Ms: {type: integer, minimum: 0, description: "Milliseconds since 1970; 0: never"}
     Count: {type: integer, minimum: 0}
     DriveState: {enum: [up, full, failed, silent, awaited, draining, removed]}
@@ -2023,12 +2357,22 @@ components:
         latest_ms: {type: integer, minimum: 0, description: "The latest that it has been; new objects are not dated before it"}
         says: {type: string, description: "How it is"}
         todo: {type: string, description: "What to do; empty when the clocks agree"}
+    Absences:
+      type: object
+      description: How many may be away at once, whichever they are, while requests succeed. The numbers are alternatives.
+      required: [drives, servers, zones]
+      properties:
+        drives: {type: integer}
+        servers: {type: integer}
+        zones: {type: integer}
     Rehearsal:
       type: object
       required: [running, failure, succeeded_ms]
       properties:
         running: {type: boolean, description: "Whether a rehearsal that was asked for has yet to end"}
         failure: {type: string, description: "Why the last such rehearsal did not succeed; empty if it did"}
+        untested: {type: string, description: "What a recovery needs and this server's rehearsals leave out; empty if nothing"}
+        process: {type: integer, description: "A random number that differs between servers, and after a restart. Only a status with the same number has the result of a request"}
         succeeded_ms: {$ref: "#/components/schemas/Ms"}
     Status:
       type: object
@@ -2060,25 +2404,42 @@ components:
         rehearsal: {$ref: "#/components/schemas/Rehearsal"}
         survives:
           type: object
-          description: What the objects, the catalogue and the root key would survive together (MONITOR.md, "What the store would survive now")
+          description: What the objects, the catalogue and the root key would survive together (STATUS.md, "What the store would survive now")
           required: [drives, disks, drives_with_data_folders, says]
           properties:
             drives: {type: integer, description: "The loss of any so many drive folders"}
             disks: {type: integer, description: "The loss of any so many disks"}
             drives_with_data_folders: {type: [integer, "null"], description: "The loss of every data folder and so many drives; null if not even with all drives"}
             says: {type: array, items: {type: string}, description: "Sentences on what lowers these numbers"}
+            servers: {type: integer, description: "The loss of any so many servers, with a quorum left"}
+            zones: {type: integer, description: "The loss of any so many zones, with a quorum left"}
+            quorum_needs: {type: array, items: {type: integer}, description: "The ids of a cluster's servers without any one of which too few voters would answer"}
+            title: {type: string, description: "A headline"}
+            summary: {type: string, description: "The numbers in words, which follow 'The store survives'"}
+            details: {type: array, items: {type: string}, description: "The sentences of says, and those on the erasure code and the data folders"}
+            keeps_reading: {$ref: "#/components/schemas/Absences"}
+            keeps_writing: {$ref: "#/components/schemas/Absences"}
+            service: {type: array, items: {type: string}, description: "Those two in words, and advice if the loss of one server or zone would stop requests"}
         undecided_accounts:
           type: object
           description: Accounts of an earlier release whose policies can grant access to other accounts
           properties:
             count: {type: integer}
             names: {type: string, description: "The first 20, separated by commas"}
+        access_advice: {type: array, items: {type: string}, description: "About public buckets that hide the uploads of other accounts, and imported policies that mc cannot detach"}
         idle_denials: {type: array, description: "Stored Denies with an action, key or ARN that never occurs. The last line may count those left out", items: {type: string}}
+        deny_gaps:
+          type: object
+          description: Stored Denies that a request can get around. The last line of a list may count those left out
+          properties:
+            grants: {type: array, description: "By grant headers in place of x-amz-acl", items: {type: string}}
+            versions: {type: array, description: "By naming a version", items: {type: string}}
         new_denials: {type: array, description: "Stored statements that are judged differently since the upgrade", items: {type: string}}
+        limit_warnings_omitted: {type: integer, description: "How many more there are, if any; /-/usage has all"}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
         redundancy:
           type: object
-          description: Whether every object has all its shards, as all servers answer now (MONITOR.md, "Missing shards")
+          description: Whether every object has all its shards, as all servers answer now (STATUS.md, "Missing shards")
           required: [state, says, todo, servers_unchecked, chunks_queued, chunks_lost]
           properties:
             state: {type: string, enum: [complete, checking, repairing, degraded, lost]}
@@ -2087,6 +2448,55 @@ components:
             servers_unchecked: {type: integer, description: Servers that have not finished their check or did not answer}
             chunks_queued: {type: integer, description: "Chunks that wait for repair, summed over the servers"}
             chunks_lost: {type: integer, description: The most unreadable chunks that any server has found}
+        proof:
+          type: object
+          description: When the shards of every chunk were last compared with each other and with their manifest (STATUS.md, "The proof of redundancy")
+          required: [proved_ms, details, global_parity_unchecked]
+          properties:
+            proved_ms: {type: integer, description: "Every chunk that was stored by this time has been proved since; 0 if no pass has shown that yet"}
+            details: {type: array, items: {type: string}, description: "That time in words, and what holds up the next proof"}
+            global_parity_unchecked: {type: boolean, description: "Chunks of K+L+G codes may still have the wrong global parity of a release before 0.8.0"}
+        findings:
+          type: array
+          description: What is wrong with the store, the most severe first. Every server gives the same list (FINDINGS.md)
+          items:
+            type: object
+            required: [name, severity, server, title, says, todo, alarm]
+            properties:
+              name: {type: string, description: Later releases may add names}
+              severity: {type: string, enum: [advice, degraded, critical]}
+              server: {type: integer, description: "0 on a single server, and for the whole store"}
+              title: {type: string}
+              says: {type: string, description: The details}
+              todo: {type: string}
+              alarm: {type: boolean, description: Whether it is also in the list of alarms}
+        records:
+          type: array
+          description: What each server has measured. The findings follow from these
+          items:
+            type: object
+            required: [server, state, drives]
+            properties:
+              server: {type: integer}
+              state: {type: string, enum: [fresh, older-release, awaited, stale, silent], description: Only a fresh record has the optional members}
+              starting: {type: boolean, description: "Whether it is still starting, as a new server is until it has the catalogue"}
+              clock_ms: {$ref: "#/components/schemas/Ms"}
+              applied_entry: {type: integer, description: The index of the last log entry that it has applied}
+              certificate_until_ms: {type: integer, description: "When its certificate for the other servers expires; 0 on a single server"}
+              key_source: {type: string, enum: [none, data-folder, file, passphrase, command]}
+              data_folder:
+                type: object
+                required: [takes_writes, disk, size_bytes, free_bytes, write_age_ms]
+              drives:
+                type: array
+                items:
+                  type: object
+                  required: [id, state, disk, size_bytes, free_bytes, write_age_ms, scrub_percent, scrub_age_ms]
+                  properties:
+                    state: {type: string, enum: [up, full, unwritable, failed, unreachable, awaited]}
+                    disk: {type: string, description: "Equal for folders on one disk, and zeros if unknown. It may change when a machine starts"}
+                    write_age_ms: {type: integer, description: "Since a write last succeeded; 0 if none has since the server's start"}
+                    scrub_age_ms: {type: integer, description: Since the last whole scrub began}
         alarms:
           type: array
           description: Conditions that need an operator, on this server and on those that answer it (ALARMS.md)
@@ -2115,12 +2525,26 @@ components:
               total: {type: integer, description: "Steps or bytes of the task; 0: nobody knows"}
               eta_s: {type: integer, description: "Until the task ends, by its pace so far"}
               rounds: {type: integer, description: "That ended since the start"}
+        oldest_due:
+          type: array
+          description: The oldest due item for each job and each value of waits_for. It is empty except on the leader.
+          items:
+            type: object
+            required: [job, age_s, bucket, waits_for, late]
+            properties:
+              job: {type: string}
+              age_s: {type: integer, description: "For so long the item has been due"}
+              bucket: {type: string, description: "Empty for deleted data"}
+              waits_for: {enum: [nothing, pause, lock, remote], description: "What the item waits for, besides its job"}
+              late: {type: boolean, description: "Whether the finding job-late names the job"}
+        applied_indexes: {type: array, items: {type: integer}, description: "For each partition of the catalogue, the last log entry that this server has applied"}
         catalogue_copying: {type: string, description: "How far this server has come with a copy of another's catalogue, or with a long part of its log; empty if it needs neither"}
         catalogue:
           type: object
           required: [leader, buckets, objects, uploads, garbage, term, applied_index]
           properties:
             leader: {type: integer, description: "Number of the server that leads; 0: none is known"}
+            applied_index: {type: integer, description: "The last log entry that this server has applied in the first partition"}
             leaderless_ms: {type: integer, description: "For so long no leader was heard; elections take less than 5 seconds"}
             database_free_bytes: {type: integer, description: "Of database_bytes, what deleted rows have left"}
             shrinking: {type: boolean, description: "Is that being given back?"}
@@ -2141,6 +2565,7 @@ components:
             bytes: {$ref: "#/components/schemas/Count"}
             waits: {type: boolean, description: "Whether a write is acknowledged only when the drives have it; otherwise they have it within a second"}
             why: {type: string, description: "The reason for that"}
+            window: {$ref: "#/components/schemas/Window"}
         checks:
           type: array
           description: Those of /-/health?detail, but with a todo also for a check that is ok
@@ -2178,7 +2603,7 @@ components:
         clock: {$ref: "#/components/schemas/Clock"}
         index:
           type: object
-          description: The index of shards, which each server keeps in memory (MONITOR.md, "Small shards")
+          description: The index of shards, which each server keeps in memory (STATUS.md, "Small shards")
           required: [servers, counted_shards, small_shards, todo]
           properties:
             servers:
@@ -2250,7 +2675,7 @@ components:
               zone: {type: string}
               roles: {type: string}
               state: {enum: [in, draining, removed]}
-              catalogue: {enum: [votes, stands by, is let in, none]}
+              catalogue: {enum: [votes, stands by, is added, is let in, none], description: "Its role in Raft. Older releases say `is let in` for `is added`."}
               version: {type: string, description: "Of its program; empty until it has answered."}
               format: {type: integer, description: "What it can read. What is new is used once all servers have it."}
               heard: {type: boolean, description: "Has it answered in the last 5 seconds?"}
@@ -2277,6 +2702,7 @@ components:
             degraded: {$ref: "#/components/schemas/Count"}
             lost: {$ref: "#/components/schemas/Count"}
             moves_left: {$ref: "#/components/schemas/Count"}
+            moves_held: {type: integer, description: "Those of moves_left that wait until a new residency rule's data has left the other zones"}
             eta_s: {type: integer, description: "0: it cannot be told"}
     Recoding:
       type: object
@@ -2285,6 +2711,13 @@ components:
         bucket: {type: string}
         wanted: {type: boolean}
         here: {type: boolean, description: "Done by the server that is asked"}
+        waiting:
+          type: object
+          description: "Present at the leader while the rewriting of a bucket waits for space"
+          required: [bucket, reason]
+          properties:
+            bucket: {type: string}
+            reason: {type: string}
     Bucket:
       type: object
       required: [bucket, created_ms, compression, compression_set, ec, ec_set, configured, recoding]
@@ -2332,6 +2765,14 @@ components:
         age_ms: {type: integer, description: The copy has all changes that are older. Only the leader reports it}
         trouble: {type: string, description: Why the last upload failed}
         state: {type: string, enum: [starting, following, elsewhere], description: elsewhere means that this server is not the leader}
+        window: {$ref: "#/components/schemas/Window"}
+    Window:
+      type: object
+      description: The moments to which a copy of the catalogue can go back. It is left out while the server does not know them
+      required: [oldest_ms, unbroken_ms]
+      properties:
+        oldest_ms: {type: integer, description: The earliest such moment}
+        unbroken_ms: {type: integer, description: "From this moment on, the copy has no gap"}
     Trace:
       type: object
       required: [servers]
@@ -2377,6 +2818,12 @@ components:
           items:
             type: object
             required: [key, version, bytes, modified_ms, silent, why]
+        lost_uploads:
+          type: array
+          description: Unfinished uploads, each with the first of its parts that cannot be read. They follow the last version.
+          items:
+            type: object
+            required: [key, upload_id, part, silent, why]
         looked: {$ref: "#/components/schemas/Count"}
         healed: {$ref: "#/components/schemas/Count"}
         next: {type: ["object", "null"], required: [key, version]}
@@ -2394,10 +2841,12 @@ components:
       required: [name, canonical_id, created_ms, policy]
       properties:
         name: {type: string}
+        imported: {type: boolean, description: It came from MinIO}
         account: {type: string}
         canonical_id: {type: string, pattern: "^[0-9a-f]{64}$"}
         created_ms: {$ref: "#/components/schemas/Ms"}
         policy: {type: string, description: "An IAM policy, as text; \"\": none"}
+        arn: {type: string, description: "How a policy names it; only in the answer for one name"}
         kind: {enum: [tenant, colleague, unknown, user, role, policy]}
         state: {enum: [active, disabled]}
     AccessCan:
@@ -2442,6 +2891,7 @@ components:
         canonical_id: {type: string}
         expires_ms: {$ref: "#/components/schemas/Ms"}
         old_expires_ms: {$ref: "#/components/schemas/Ms"}
+        name_warning: {$ref: "#/components/schemas/NameWarning"}
         access_key: {type: string}
         secret_key: {type: string}
     Health:
@@ -2488,6 +2938,8 @@ components:
       type: object
       description: "`godwit provider --help` explains each of them"
       properties:
+        sign_out: {type: string, description: "Instead of any setting: end the sessions of the person with this login name or subject"}
+        provider: {type: string, description: "With sign_out: the provider's name or issuer"}
         name: {type: string, maxLength: 32}
         url: {type: string, maxLength: 255, description: "The issuer, or ldaps://HOST or ldap://HOST"}
         ca: {type: string, maxLength: 8192, description: Certificates in PEM form}
@@ -2495,6 +2947,7 @@ components:
         clients: {type: array, items: {type: string, maxLength: 255}}
         client_secret: {type: string, maxLength: 1024, writeOnly: true}
         jwks: {type: string, maxLength: 8192, description: A key set or its URL}
+        hosts: {type: string, maxLength: 1000, description: "Other hosts of the keys and the token endpoint, separated by commas"}
         policy_claim: {type: string, maxLength: 255}
         scopes: {type: string, maxLength: 255}
         console: {type: boolean}
@@ -2524,9 +2977,14 @@ components:
         users: {type: string}
         created_ms: {$ref: "#/components/schemas/Ms"}
         ca: {$ref: "#/components/schemas/RemoteCa"}
+        store: {type: string, enum: ["", Godwit, MinIO, S3], description: "The protocol that it speaks; empty until that is recorded"}
+        assume: {type: string}
     RemoteStored:
       type: object
       properties:
+        users_removed: {type: string, description: "A request that repeats the whole remote unchanged, but without users, removes them"}
+        denied_rights: {type: array, items: {type: string}, description: "After a change of the key: a sentence for each link or storage class whose bucket denies it a right"}
+        users: {type: string}
         store: {type: string, enum: [Godwit, MinIO, S3]}
         ca: {$ref: "#/components/schemas/RemoteCa"}
     RemoteCa:
@@ -2560,7 +3018,7 @@ components:
         check: {$ref: "#/components/schemas/LinkCheck"}
     LinkCheck:
       type: object
-      description: "The counts are those of the last check that has ended; docs/operate/LINKS.md explains them"
+      description: "The counts are those of the last check that has ended; docs/reference/REPLICATION.md explains them"
       required: [number, state, progress, trouble, store, ended_ms, compared, sent, different, withheld, ended, pending, uncompared, hidden, only_there]
       properties:
         number: {type: integer, description: "Of the latest check; 0: none has started"}
@@ -2577,6 +3035,7 @@ components:
         pending: {$ref: "#/components/schemas/Count"}
         uncompared: {$ref: "#/components/schemas/Count"}
         hidden: {$ref: "#/components/schemas/Count"}
+        superseded: {$ref: "#/components/schemas/Count"}
         only_there: {$ref: "#/components/schemas/Count"}
         healed: {$ref: "#/components/schemas/Count"}
         lost: {$ref: "#/components/schemas/Count"}
@@ -2599,6 +3058,7 @@ components:
         away: {type: integer, description: "Of a proof: their bytes are still in the old store"}
         missing: {type: integer, description: "Of a proof"}
         different: {type: integer, description: "Of a proof"}
+        conflicts: {type: integer, description: "Keys that were changed in both stores"}
         failed: {type: integer, description: "Versions or whole keys that could not be read or stored"}
         problems: {type: string, description: "A line for each of the first few"}
         notes: {type: string, description: "Lines about what a pass has left out, or what a proof could not know"}
@@ -2613,6 +3073,14 @@ components:
         due_ms: {type: integer, description: "It rests until this time"}
         reached: {type: string, description: "The last key that is counted"}
         trouble: {type: string, description: "Why it does not get on"}
+    Migration:
+      type: object
+      description: How far godwit move all has come with a remote. The record outlasts the remote and its buckets.
+      required: [stage, time_ms, ended]
+      properties:
+        stage: {type: string, enum: [open, proved, complete], description: "proved: all buckets were switched and proved with their bytes; complete: their moves have ended too"}
+        time_ms: {type: integer, description: "When it reached that stage, or 0 if it is open"}
+        ended: {type: array, items: {type: string}, description: "The buckets that are not empty, and whose move from any remote has ended"}
     Move:
       type: object
       required: [bucket, state, away_bytes, remote, started_ms, switched_ms, mirrors, order, force, pass, last, proof, proof_bytes, fetched]
@@ -2620,13 +3088,14 @@ components:
         bucket: {type: string}
         state: {type: string, enum: [listing, incomplete, ready, switching, switched, ending]}
         away_bytes: {type: integer, description: "Still to be fetched from the old store"}
+        proved: {type: boolean, description: "A proof that began after the switch has compared all bytes without a fault, and no later pass has found more versions"}
         remote: {type: string}
         started_ms: {$ref: "#/components/schemas/Ms"}
         switched_ms: {$ref: "#/components/schemas/Ms"}
         mirrors: {type: boolean, description: "The bucket was empty at the start, so deletions are followed until the switch"}
         rate: {type: integer, description: "The most bytes a second that it reads; 0: any"}
         first_erasure: {type: integer, description: "Passes leave out what the bucket's erasures from this id on cover"}
-        order: {type: string, enum: ["", switch, end, ending], description: "What is not yet carried out"}
+        order: {type: string, enum: ["", catch-up, confirm, switch, end, ending], description: "What is not yet carried out"}
         force: {type: boolean}
         pass: {$ref: "#/components/schemas/MoveWalk", description: "The running or next pass"}
         last: {$ref: "#/components/schemas/MoveWalk", description: "The last complete pass"}
@@ -2634,7 +3103,15 @@ components:
         left_out: {type: string, description: "A line for each setting or property that is not copied"}
         read_trouble: {type: string, description: "Why data cannot be read from the old store, or empty"}
         proof_bytes: {type: boolean}
+        caught_up: {type: boolean, description: "catch-up has succeeded, and no pass has found a change since"}
+        conflicts_accepted: {type: boolean, description: "The proof was asked for with force"}
+        conflicts_open: {type: boolean, description: "The last pass found conflicts that no proof has accepted"}
         all_buckets: {type: boolean, description: "It was started with all"}
+        rules: {type: integer, description: A digest of the rules that were copied}
+        no_events: {type: boolean, description: What the move copies raises no events}
+        keeps_setters: {type: boolean, description: The locks of copied rules end with those rules}
+        copies_rules: {type: boolean, description: "godwit move copies an old Godwit's rules, waiting erasures and device policies"}
+        unordered: {type: boolean, description: "The old store does not list its keys in order, so passes sort them"}
         settings: {type: array, items: {type: integer}, description: "Digests of the old store's settings when they were copied"}
         start_url: {type: string, description: "The old store's address when the move started"}
         proof_url: {type: string, description: "The address of the store that the proof compares"}
@@ -2651,6 +3128,7 @@ components:
         servers: {type: integer}
         zones: {type: integer}
         lost: {type: integer, description: "Placement groups that cannot be read"}
+        says: {type: string, description: "The same as a sentence"}
     Usage:
       type: object
       required: [account, counted, bytes, objects, versions, delete_markers, uploads, upload_bytes, warning, limits]
@@ -2683,6 +3161,13 @@ components:
       type: object
       required: [level, keys, keep_ms, number, base, checkpoint, checkpoint_ms, dropped, key]
       properties:
+        signed: {type: integer, description: "With sign: the number of the checkpoint"}
+        is_account: {type: boolean, description: "With account: an account has that name"}
+        checked: {type: integer, description: "With verify: the last entry that has passed"}
+        resume: {type: string, description: "With verify, until there is a verdict"}
+        verdict: {type: string, description: "What godwit audit verify says"}
+        complete: {type: boolean, description: "The log has passed, and no entry was dropped"}
+        several_keys: {type: boolean, description: "With rotated: the log is complete if every key in the verdict was the store's"}
         level: {enum: [none, denied, writes, all]}
         keys: {enum: [plain, hashed]}
         keep_ms: {$ref: "#/components/schemas/Count"}
@@ -2697,6 +3182,22 @@ components:
         - {required: [cluster]}
         - {required: [number, clock_ms, kind, denied, rule, operation, user, hash]}
         - {required: [number, clock_ms, server, hash, key, signature]}
+    KeptLeft:
+      type: object
+      description: "Devices that may keep such recordings, by reason. Only an export has unfetched."
+      properties:
+        unconfirmed: {$ref: "#/components/schemas/DeviceNames"}
+        revoked: {$ref: "#/components/schemas/DeviceNames"}
+        locked: {$ref: "#/components/schemas/DeviceNames"}
+        unsorted: {$ref: "#/components/schemas/DeviceNames"}
+        untold: {$ref: "#/components/schemas/DeviceNames"}
+        unfetched: {$ref: "#/components/schemas/DeviceNames"}
+    DeviceNames:
+      type: object
+      required: [count, names]
+      properties:
+        count: {type: integer}
+        names: {type: array, maxItems: 1000, items: {type: string}}
     Erasure:
       type: object
       required: [id, bucket, selector, key, version, field, value, reason, by, created_ms, done_ms,
@@ -2706,9 +3207,13 @@ components:
         selector: {enum: [version, key, prefix, subject, device]}
         state: {enum: [running, blocked, done, cancelled]}
         shared: {type: integer, description: "When asked by id: how many of the first 10,000 were shared with a copy, which then still had key and bytes"}
+        shared_then_erased: {type: integer, description: "Those of shared whose last copy the same request is recorded to have erased"}
         drives: {enum: [pending, wiped, not wiped], description: "Whether the bytes are gone from all drives. Not wiped: it was cancelled, or finished before all servers were upgraded from release 0.2.0"}
+        interim: {type: integer, description: "The id of its newest interim receipt, which is not listed, but can be asked for like a finished erasure"}
+        interim_of: {type: integer, description: "Of an interim receipt: the id of its erasure"}
         start_ms: {type: integer, description: "In a large store: when the removal of a finished erasure's traces will start; 0 if it does not wait for a time"}
         waiting: {type: string, description: "What keeps a finished erasure's bytes or traces from being wiped; or empty"}
+        paused_job: {type: string, description: "The job for its next step, if the server that is asked has paused it; or empty"}
         clean: {type: boolean, description: "On every server: there is a receipt"}
         unclean: {type: array, items: {type: integer}}
         aside: {type: string, description: "What keeps the server that is asked from being clean: a catalogue from before, to be removed; or empty"}
@@ -2725,6 +3230,67 @@ components:
         policy: {type: string, description: "What S3 lets it do, an IAM policy"}
         settings: {$ref: "#/components/schemas/DeviceSettings"}
         report: {anyOf: [{$ref: "#/components/schemas/Report"}, {type: "null"}]}
+    Periods:
+      description: "Up to 32 of [from_ms, to_ms], in order. In holdings, a third number gives the bytes"
+      type: array
+      items: {type: array, minItems: 2, items: {type: integer, minimum: 0}}
+    FetchState: {enum: [waiting, delivering, done, cancelled, failed]}
+    Fetch:
+      description: It is waiting or delivering while any of its devices is, and done only if all are
+      type: object
+      required: [id, since_ms, until_ms, prefix, urgent, uncertain, again, trigger, reason, by, created_ms, state, totals, devices]
+      properties:
+        id: {type: string}
+        device: {type: string}
+        group: {type: string}
+        until_ms: {type: integer, description: "0 for a trigger whose date the device does not know"}
+        reason: {type: string, description: "Of a trigger, in the device's words"}
+        state: {$ref: "#/components/schemas/FetchState"}
+        totals:
+          type: object
+          required: [devices, waiting, delivering, done, cancelled, failed, skipped, incomplete,
+                     delivered_objects, delivered_bytes, pending_objects, pending_bytes, uncertain_objects]
+          properties:
+            skipped: {type: integer, description: "Further devices of the group, which keep nothing or are not enrolled"}
+            incomplete: {type: integer, description: "Devices that lack a part of the period"}
+            estimated: {type: integer, description: "Devices whose delivered time rests partly on an estimate"}
+        devices: {type: array, items: {$ref: "#/components/schemas/FetchProgress"}}
+        next: {type: string, description: "Only if more devices follow"}
+    FetchProgress:
+      description: Each moment of the period is in one of delivered, pending and missing
+      type: object
+      required: [name, state, reported_ms, finished, delivered, pending, missing, delivered_objects, delivered_bytes,
+                 pending_objects, pending_bytes, unprotected_bytes, uncertain_objects, unconfirmed_objects, waiting_reason]
+      properties:
+        state: {$ref: "#/components/schemas/FetchState"}
+        error: {type: string, description: "Why it has failed"}
+        reported_ms: {$ref: "#/components/schemas/Ms"}
+        delivered: {$ref: "#/components/schemas/Periods"}
+        pending: {$ref: "#/components/schemas/Periods"}
+        missing: {$ref: "#/components/schemas/Periods"}
+        estimated: {$ref: "#/components/schemas/Periods", description: "Delivered time within these may have gaps. It is absent if there is none"}
+        gaps_under: {type: string, description: "The prefixes of the rules that lack a part of what counts as delivered"}
+        unprotected_bytes: {type: integer, description: "They are pending, but new recordings may displace them"}
+        uncertain_objects: {type: integer, description: "They have no date, but may belong to the period"}
+        unconfirmed_objects: {type: integer, description: "Only the device's clock has dated them"}
+    Holdings:
+      type: object
+      required: [name, now_ms, keeps, reported_ms, clock, triggers_refused, trigger_endless, damaged_objects, fetch_limit, rules]
+      properties:
+        keeps: {type: boolean, description: "Its policy has keep rules"}
+        reported_ms: {$ref: "#/components/schemas/Ms"}
+        clock: {enum: [confirmed, device, unknown]}
+        fetch_limit: {type: integer, description: "Bytes a day; 0: none"}
+        rules:
+          type: array
+          items:
+            type: object
+            required: [prefix, size, objects, bytes, asked_bytes, uncertain_objects, recording, ended, disk_limited, periods]
+            properties:
+              recording: {type: boolean, description: "The last period is still growing"}
+              ended: {type: boolean, description: "The policy no longer has this rule"}
+              disk_limited: {type: boolean, description: "The disk has less space than size"}
+              periods: {$ref: "#/components/schemas/Periods"}
     DeviceSettings:
       type: object
       required: [bucket, prefix, recipients]
@@ -2732,8 +3298,9 @@ components:
         bucket: {type: string}
         prefix: {type: string}
         recipients: {type: array, items: {type: string}}
+        former_keys: {type: string, description: "With the seal cluster: the ids of its former end-to-end keys, separated by commas"}
         group: {type: string}
-        policy: {type: object, required: [version, document, signature]}
+        policy: {type: object, required: [version, document, signature], properties: {keeps: {type: boolean, description: "It has keep rules"}}}
     Updates:
       type: object
       required: [updates]
@@ -2760,6 +3327,20 @@ components:
         shed: {$ref: "#/components/schemas/Count"}
         rejected: {$ref: "#/components/schemas/Count"}
         damaged: {$ref: "#/components/schemas/Count"}
+        overwritten: {type: integer, description: "Watched files that were overwritten while they waited, since the agent's start"}
+        lost_files: {type: integer, description: Watched files that were overwritten or deleted while they waited}
+        lost_logs: {type: integer, description: Files of followed logs that vanished with unread lines}
+        lost_messages: {type: integer, description: Lines and messages that could not be stored}
+        dropped_files: {type: integer, description: Watched files that were dropped from a full disk or for a newer one}
+        replaced_files: {type: integer, description: Watched files that had the name of an earlier one}
+        vanished_lines: {type: integer, description: Lines that were only in memory when the agent stopped}
+        possible_losses: {type: integer, description: How often a source may have lost its last data in a sudden stop}
+        stopped_after_ms: {type: integer, description: "The last such stop came after this time, by the device's clock"}
+        stopped_before_ms: {type: integer, description: And before this one}
+        repeated_files: {type: integer, description: Watched files that may have been stored twice}
+        absent_files: {type: integer, description: Watched files that wait on a volume that is gone}
+        erasures_damaged: {type: integer, description: "1 while the device has a damaged list of erasures"}
+        discarded: {type: integer, description: "Rejected messages and lines that are lost, since the agent's start"}
         unredacted: {$ref: "#/components/schemas/Count"}
         recipients: {type: array, items: {type: string}, description: "The public keys that the device seals to"}
         delivery_failures: {$ref: "#/components/schemas/Count"}
