@@ -1,47 +1,29 @@
 """Goal: a store in which release 0.7.0 wrote global parity of zeros mends itself, and promises no more than is proved.
 
-Method: that release runs with packed tables, and this one then opens its folder.
+Method: the archive `zero_parity` of tests/golden/make_states.py, which has six wrong shards.
 """
 import os
 import shutil
 
 import pytest
 
-from rig import server as server_module
 from rig.jobs import run_job
-from rig.releases.release import V0_7
+from rig.releases import states
 from rig.server import run_godwit
-from rig.storage.mistakes import assert_has, status
-from rig.storage.proofs import proof, put_all, upload_part, with_packed_tables, zeroed_shards
-from rig.util import MIB, blob, eventually
+from rig.storage.mistakes import status
+from rig.storage.proofs import proof
+from rig.util import eventually, md5
 
-pytestmark = pytest.mark.skipif(bool(V0_7.why_not()), reason=V0_7.why_not() or "")
-
+CLOCK = "2027-01-09T20:50:00Z"  # shortly after the archive was made, so nothing has expired
 DRIVES = 10
-GLOBAL_SLOTS = {8, 9}
-
-
-def drives_of(server):
-    return [server.drive(n) for n in range(DRIVES)]
 
 
 @pytest.fixture
-def old_store(make_server, monkeypatch, tmp_path):
-    """A stopped store of 6+2+2 with three affected chunks, one of them of an unfinished upload, and its objects."""
-    with monkeypatch.context() as old:
-        old.setattr(server_module, "GODWIT", V0_7.program())
-        s = make_server("--ec", "6+2+2", "--drives", str(DRIVES), "--scrub-interval", "0", env=with_packed_tables(tmp_path))
-        assert s.raw().request("PUT", "bkt").status == 200
-        bodies = put_all(s, "bkt", {"first": MIB, "short": 100_000, "second": MIB})
-        upload_part(s, "bkt", "unfinished", blob(MIB))
-        eventually(lambda: status(s)["redundancy"]["state"] == "complete")
-        s.stop()
-        zeroed = zeroed_shards(drives_of(s))
-        assert len(zeroed) == 6 and {slot for _, slot in zeroed} == GLOBAL_SLOTS
-        bodies["zeros"] = bytes(MIB)
-        assert s.start().raw().put("bkt", "zeros", bodies["zeros"]).status == 200
-        s.stop()
-    return s, bodies
+def old_store(tmp_path):
+    """The stopped store, and the MD5 of each object."""
+    with states.unpacked("zero-parity-0.7.0", tmp_path) as s:
+        s.here.flags += ["--drives", str(DRIVES), *states.LOCAL_GROUPS]
+        yield s.here, s.expect["objects"]
 
 
 def await_the_check(server):
@@ -49,17 +31,18 @@ def await_the_check(server):
     eventually(lambda: status(server)["survives"]["drives"] == 3)
 
 
-def test_the_upgrade_mends_the_parity_even_with_the_same_library(old_store):
-    s, bodies = old_store
+def test_the_upgrade_mends_the_parity(old_store):
+    s, objects = old_store
     await_the_check(s.start())
     assert s.metrics()["godwit_shards_wrong_total"] == s.metrics()["godwit_shards_repaired_total"] == 6
     assert proof(s)["proved_ms"] == 0  # Only the headers of most shards were read.
     s.stop()
     s.verify()
-    for drive in drives_of(s)[:3]:
+    for drive in map(s.drive, range(3)):
         shutil.rmtree(drive)
         os.mkdir(drive)
-    assert_has(s.start(), bodies)
+    raw = s.start().raw()
+    assert {key: md5(raw.get("bkt", key).body) for key in objects} == objects
 
 
 def test_the_check_repeats_after_a_restore(old_store, tmp_path):
