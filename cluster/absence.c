@@ -65,7 +65,7 @@ void absence_keep(struct absence *a, struct meta *m, struct plan_drives *p,
 {
     struct buf now = {0};
 
-    if (!a->loaded && meta_proof_is_supported(m)) {
+    if (!a->loaded) {
         load(a, m, p);
     }
     if (!a->loaded) {

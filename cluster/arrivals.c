@@ -97,6 +97,5 @@ int cluster_arrivals(struct cluster *c, struct object_arrival *out,
         rc = decode(&answer, out, count);
     }
     buf_free(&answer);
-    /* An older program does not tell. */
-    return rc == ERR_UNSUPPORTED ? 0 : rc;
+    return rc;
 }

@@ -6,9 +6,6 @@
  * leads the catalogue makes another certificate for the same key, and the
  * others take the leader's, of which its pongs tell. What the CA issued stays
  * good all the while, and no connection ends.
- *
- * Servers of release 0.1.0 look at the dates and pin the certificate in tokens:
- * it is exchanged when all have been upgraded.
  */
 #include <string.h>
 
@@ -18,11 +15,9 @@
 #include "base/log.h"
 #include "cluster/cluster_internal.h"
 #include "crypto/tls/tls.h"
-#include "meta/format.h"
 #include "meta/meta.h"
 
-#define FORMAT_EXCHANGED 3 /* meta/format.h: such servers take another */
-#define AGAIN_MS 60000     /* when it failed */
+#define AGAIN_MS 60000 /* when it failed */
 
 const struct ca_cert *cluster_ca(const struct cluster *c)
 {
@@ -82,8 +77,7 @@ int cluster_use_ca(struct cluster *c, struct err *err)
     return rc;
 }
 
-void cluster_keep_ca(struct cluster *c, const struct meta_registry *r,
-                     const struct meta_stats *stats)
+void cluster_keep_ca(struct cluster *c, const struct meta_stats *stats)
 {
     uint64_t now_ms = clock_mono_ms();
     struct err err = {{0}};
@@ -93,10 +87,10 @@ void cluster_keep_ca(struct cluster *c, const struct meta_registry *r,
     if (now_ms < c->ca_again_ms) {
         return;
     }
-    if (stats->leader && format_of_cluster(r) >= FORMAT_EXCHANGED) {
+    if (stats->leader) {
         rc = identity_ca_renew(&c->identity, clock_real_ms() / 1000, &changed,
                                &err);
-    } else if (!stats->leader && has_other(c, stats->leader_server)) {
+    } else if (has_other(c, stats->leader_server)) {
         rc = take(c, stats->leader_server, &err);
         changed = rc == 0;
     }

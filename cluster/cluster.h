@@ -204,8 +204,7 @@ int cluster_fetch_root_keys(struct cluster *c, struct buf *out,
                             struct err *err);
 /* Has each server write its root keys to their file again. */
 int cluster_save_root_keys(struct cluster *c, struct err *err);
-/* Appends what @list_shares gives on each of them. A server of a release before
- * 0.8.0 adds nothing. */
+/* Appends what @list_shares gives on each of them. */
 int cluster_list_shares(struct cluster *c, struct buf *list, struct err *err);
 
 void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
@@ -275,8 +274,7 @@ int cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo,
  * move is committed. @out needs room for OBJECT_ARRIVALS_MAX entries. If an
  * earlier call listed a move and this call does not, the move was either
  * committed or abandoned. If the call fails, the caller must assume that moves
- * may still be in progress. A leader that runs an older release reports no
- * moves at all. The call blocks. */
+ * may still be in progress. The call blocks. */
 int cluster_arrivals(struct cluster *c, struct object_arrival *out,
                      size_t *count, struct err *err);
 

@@ -285,8 +285,7 @@ cluster_answer_fn cluster_answer_ended;
 
 /* Exchange the CA's certificate if it is time, or the leader has another; the
  * keeper. */
-void cluster_keep_ca(struct cluster *c, const struct meta_registry *r,
-                     const struct meta_stats *stats);
+void cluster_keep_ca(struct cluster *c, const struct meta_stats *stats);
 /* The identity has another: go by it. */
 int cluster_use_ca(struct cluster *c, struct err *err);
 cluster_answer_fn cluster_answer_ca;
@@ -385,9 +384,6 @@ struct cluster_owed {
 void cluster_take_out_owed(struct cluster *c, const struct meta_registry *r,
                            uint32_t but, struct map_list *maps,
                            struct cluster_owed *out);
-/* Returns true if @server says that shards are missing, or fails to answer.
- * Release 0.1.0 cannot say, which gives false. Blocks. */
-bool cluster_may_owe(struct cluster *c, uint32_t server);
 cluster_answer_fn cluster_answer_owed;
 
 /* ---- survey.c ---- */

@@ -217,12 +217,6 @@ static int ask(struct cluster *c, const struct cluster_options *o,
     rc = cluster_call_outside(tls, o->join, &call);
     if (rc == 0) {
         rc = take_answer(c, o, token, &call.reply_head, err);
-    } else if (rc == ERR_UNSUPPORTED && o->held.any) {
-        err_set(err, rc,
-                "join through %s: its release cannot take back a server with "
-                "its drives: remove the lost server, and join with empty "
-                "drives",
-                o->join);
     } else {
         err_set(err, rc, "join through %s: %s%s", o->join, call.err.text,
                 was_heard(rc) ? ""

@@ -154,7 +154,7 @@ bool cluster_removed(const struct cluster *c)
 }
 
 /* Returns how far the other server's clock is ahead. That clock follows the
- * alarms. Releases up to 0.4.0 do not send it, and count as agreeing. */
+ * alarms. */
 static int64_t read_offset_ms(struct wire_reader *in)
 {
     struct alarms skipped = {0};
@@ -177,18 +177,14 @@ static void read_pong(struct peer *p, const struct buf *pong)
     wire_init(&in, pong->data, pong->len);
     clock = get_u64(&in);
     version = get_text(&in, CLUSTER_VERSION_MAX);
-    ca = get_bytes(&in, PKI_FINGERPRINT); /* release 0.1.0 has not said it */
-    if (version != NULL) {
+    ca = get_bytes(&in, PKI_FINGERPRINT);
+    if (wire_ok(&in)) {
         atomic_store(&p->clock_ms, clock);
         pthread_mutex_lock(&p->cluster->mutex);
         snprintf(p->version, sizeof p->version, "%s", version);
-        if (ca != NULL) {
-            memcpy(p->ca, ca, sizeof p->ca);
-        }
+        memcpy(p->ca, ca, sizeof p->ca);
         buf_clear(&p->alarms);
-        if (wire_ok(&in)) {
-            buf_append(&p->alarms, in.p, in.left);
-        }
+        buf_append(&p->alarms, in.p, in.left);
         p->offset_ms = read_offset_ms(&in);
         cluster_take_offers(p, &in);
         pthread_mutex_unlock(&p->cluster->mutex);
@@ -662,7 +658,7 @@ static void report_forgot(struct cluster *c, const struct meta_stats *stats)
 /* ---- the time ---- */
 
 /* Where the catalogue is led: tell it what the clocks of those who keep it say
- * (COMMAND_CLOCK_FOLLOW; while some server cannot read that, CLOCK_VOTE). */
+ * (COMMAND_CLOCK_FOLLOW). */
 static void vote_on_time(struct cluster *c, const struct meta_registry *r)
 {
     struct command_clock *votes =
@@ -683,11 +679,7 @@ static void vote_on_time(struct cluster *c, const struct meta_registry *r)
         votes[count++] = (struct command_clock){
             s->id, own ? clock_vouch_ms() : atomic_load(&p->clock_ms)};
     }
-    if (format_of_cluster(r) >= format_of_command(COMMAND_CLOCK_FOLLOW)) {
-        meta_clock_follow(c->meta, votes, count, &command);
-    } else {
-        COMMAND(&command, CLOCK_VOTE, .votes = COMMAND_LIST(votes, count));
-    }
+    meta_clock_follow(c->meta, votes, count, &command);
     c->vote_at_ms = now + (tell(c, &command, LOG_DEBUG,
                                 "could not record the servers' clock readings")
                                ? CLOCK_EVERY_MS
@@ -740,7 +732,7 @@ static bool round_of(struct cluster *c)
                 cluster_place_drives(c, &r);
             }
         }
-        cluster_keep_ca(c, &r, &stats);
+        cluster_keep_ca(c, &stats);
         cluster_follow(c, &r);
         if (r.cluster.revision != c->revision) {
             c->revision = r.cluster.revision;

@@ -77,17 +77,6 @@ static bool is_awaited(struct cluster *c, uint32_t server, uint16_t drive)
            (cluster_is_starting(c) || cluster_awaits(c, server));
 }
 
-/* Servers up to release 0.4 do not report a drive's part of the free bytes. Its
- * weight is its part of the disk, in MiB. */
-static uint64_t part_by_weight(const struct shard_store_stats *s,
-                               uint32_t weight)
-{
-    uint64_t disk_mib = s->size_bytes / MIB;
-
-    return disk_mib > weight ? s->free_bytes / disk_mib * weight
-                             : s->free_bytes;
-}
-
 void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
                         const struct map_list *maps, size_t i,
                         struct cluster_drive *out)
@@ -109,9 +98,6 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
     out->failed = s.state == DRIVE_FAILED;
     snprintf(out->reason, sizeof out->reason, "%.150s",
              out->up ? "" : s.reason);
-    if (s.sharing == 0 && !out->failed) {
-        s.room_bytes = part_by_weight(&s, out->row->weight);
-    }
     out->stats = s;
     judge_empty(out);
 }

@@ -74,20 +74,6 @@ static int ask(struct cluster *c, uint32_t server, struct buf *out,
     return cluster_ask(c, server, CLUSTER_OWED, &nothing, out, err);
 }
 
-bool cluster_may_owe(struct cluster *c, uint32_t server)
-{
-    struct buf said = {0};
-    struct wire_reader in;
-    int rc = ask(c, server, &said, NULL);
-    bool owes;
-
-    wire_init(&in, said.data, said.len);
-    get_u8(&in);
-    owes = get_u64(&in) > 0 || !wire_done(&in);
-    buf_free(&said);
-    return owes && rc != ERR_UNSUPPORTED;
-}
-
 /* ---- out of a layout ---- */
 
 static void take_out(struct map_list *maps, uint32_t group, uint32_t slots)
@@ -172,8 +158,7 @@ void cluster_take_out_owed(struct cluster *c, const struct meta_registry *r,
         if (idle) {
             err_set(&out->why, 0,
                     "the repair job \"mender\" is paused on server %u", s->id);
-        } else if (rc != 0 && rc != ERR_UNSUPPORTED && /* an older program */
-                   take_out_server(r, s->id, maps)) {
+        } else if (rc != 0 && take_out_server(r, s->id, maps)) {
             err_set(&out->why, 0,
                     "server %u did not report which shards it is missing",
                     s->id);

@@ -9,11 +9,8 @@
 #include "base/text.h"
 #include "erasure/map_label.h"
 #include "erasure/map_plan.h"
-#include "meta/format.h"
 #include "node/peers.h"
 #include "object/object_space.h"
-
-#define FORMAT_PLANS_LOCAL_GROUPS 14
 
 static struct plan_silence *silence_of(struct plan_drives *p, uint16_t drive)
 {
@@ -112,13 +109,11 @@ void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
                       struct peers *peers, uint64_t grace_ms, uint64_t now_ms)
 {
     struct map_drive *list = mem_calloc(r->drive_count + 1, sizeof *list);
-    bool is_older = format_of_cluster(r) < FORMAT_PLANS_LOCAL_GROUPS;
     size_t count = 0;
 
     for (size_t i = 0; i < r->drive_count; i++) {
         if (!is_removed(&r->drives[i])) {
-            list[count] = judge(p, &r->drives[i], peers, grace_ms, now_ms);
-            list[count++].has_older_planner = is_older;
+            list[count++] = judge(p, &r->drives[i], peers, grace_ms, now_ms);
         }
     }
     mark_reserved(&r->layout, list, count);

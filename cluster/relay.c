@@ -8,7 +8,7 @@
  *   u32 server, u32 milliseconds to wait for it, then the request; reply: that
  *      of the server, or ERR_UNAVAILABLE at once if it is not heard here either
  *
- * net/reach.h decides which way a request takes, and relayed_since says which
+ * net/reach.h decides which way a request takes, and may_relay says which
  * requests may take a relay.
  */
 #include <stdlib.h>
@@ -25,24 +25,17 @@
 #define OFFER_MS 2000
 #define WITNESS_MS 2000 /* as long as a ping may take */
 
-/* The cluster format from which every server relays a request, or 0 if none
- * does. These are never relayed:
+/* The requests that a server relays. These are never relayed:
  *   - a ping, which measures the link, and ADDRESSES, which searches for one;
  *   - RENEW and ROOT_LOST, whose answers depend on who asks;
  *   - ROOT_KEYS, because a relay need not be trusted with the root key.
  * The roll call of cluster/voters.c stays direct too, because Raft is. */
-#define ANY_FORMAT 1 /* an older server makes no offers */
-static const uint8_t relayed_since[CLUSTER_RELAYED] = {
-    [CLUSTER_TOPIC] = ANY_FORMAT,
-    [CLUSTER_SURVEY] = ANY_FORMAT,
-    [CLUSTER_ROLL_CALL] = ANY_FORMAT,
-    [CLUSTER_REPLAN] = 14,
-    [CLUSTER_FLIGHT] = 14,
-    [CLUSTER_ISSUE] = 14,
-    [CLUSTER_ARRIVALS] = 14,
-    [CLUSTER_CA] = 14,
-    [CLUSTER_OWED] = 14,
-    [CLUSTER_CATCH_UP] = 14,
+static const bool may_relay[CLUSTER_RELAYED] = {
+    [CLUSTER_TOPIC] = true,     [CLUSTER_SURVEY] = true,
+    [CLUSTER_ROLL_CALL] = true, [CLUSTER_REPLAN] = true,
+    [CLUSTER_FLIGHT] = true,    [CLUSTER_ISSUE] = true,
+    [CLUSTER_ARRIVALS] = true,  [CLUSTER_CA] = true,
+    [CLUSTER_OWED] = true,      [CLUSTER_CATCH_UP] = true,
 };
 
 /* ---- offers ---- */
@@ -175,18 +168,16 @@ uint32_t cluster_relay_of(struct cluster *c, uint32_t server)
 
 /* ---- asking ---- */
 
-static bool can_relay(const struct cluster *c, uint8_t type)
+static bool can_relay(uint8_t type)
 {
     CHECK(type < CLUSTER_RELAYED);
-    return relayed_since[type] == ANY_FORMAT ||
-           (relayed_since[type] != 0 &&
-            meta_format(c->meta) >= relayed_since[type]);
+    return may_relay[type];
 }
 
 bool cluster_can_ask(struct cluster *c, uint32_t server, uint8_t type)
 {
-    return can_relay(c, type) ? cluster_reaches(c, server)
-                              : cluster_hears(c, server);
+    return can_relay(type) ? cluster_reaches(c, server)
+                           : cluster_hears(c, server);
 }
 
 static void readdress(struct net_call *call, uint32_t server, struct buf *head)
@@ -206,7 +197,7 @@ static uint32_t address(struct cluster *c, uint32_t server,
     const uint32_t relay = cluster_relay_of(c, server);
 
     CHECK(call->service == NET_CLUSTER);
-    if (relay == 0 || !can_relay(c, call->type)) {
+    if (relay == 0 || !can_relay(call->type)) {
         return server;
     }
     readdress(call, server, head);
@@ -271,8 +262,8 @@ int cluster_answer_relayed(struct cluster *c, struct net_request *r,
     wire_init(&in, r->head, r->head_len);
     server = get_u32(&in);
     call.timeout_ms = get_u32(&in);
-    if (!wire_ok(&in) || call.timeout_ms == 0 ||
-        relayed_since[call.type] == 0 || server == c->identity.server) {
+    if (!wire_ok(&in) || call.timeout_ms == 0 || !may_relay[call.type] ||
+        server == c->identity.server) {
         return err_set(err, ERR_BAD_INPUT, "this request cannot be relayed");
     }
     if (!cluster_hears(c, server)) {

@@ -159,10 +159,7 @@ static int ask(struct cluster *c, uint32_t server, enum question q,
             ? cluster_ask(c, server, CLUSTER_ROOT_LOST, &question, answer, err)
             : err_set(err, ERR_UNAVAILABLE, "server %u is unreachable", server);
     buf_free(&question);
-    return rc != ERR_UNSUPPORTED
-               ? rc
-               : err_set(err, ERR_PRECONDITION,
-                         "server %u must be upgraded first", server);
+    return rc;
 }
 
 /* Asks the servers in turn, until one gives an answer that is not empty or 0.
@@ -276,8 +273,6 @@ int cluster_list_shares(struct cluster *c, struct buf *list, struct err *err)
         if (rc == 0 && answer.len > 0) {
             buf_append(list, answer.data, answer.len);
         }
-        /* An older server takes the question for a malformed one. */
-        rc = rc == ERR_BAD_INPUT ? 0 : rc;
         buf_free(&answer);
     }
     meta_registry_free(&r);

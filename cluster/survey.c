@@ -211,7 +211,6 @@ void cluster_answer_survey(struct cluster *c, struct net_request *r)
 enum outcome {
     SILENT, /* was not asked, because its heartbeat has stopped */
     FAILED, /* was asked in vain */
-    OLDER,  /* runs a release that does not know the request */
     ANSWERED,
 };
 
@@ -239,7 +238,7 @@ static void on_answer(struct net_call *call)
         decode_answer(&call->reply_head, s->question, &s->answer)) {
         s->outcome = ANSWERED;
     } else {
-        s->outcome = call->status == ERR_UNSUPPORTED ? OLDER : FAILED;
+        s->outcome = FAILED;
     }
     buf_free(&call->reply_head);
     buf_free(&call->reply_body);
@@ -325,7 +324,7 @@ static uint64_t view_of(const struct round *r, uint32_t epoch)
     for (const struct asked *s = r->servers; s < r->servers + r->count; s++) {
         uint64_t token = s->outcome == ANSWERED && s->answer.epoch >= epoch
                              ? s->answer.token
-                             : s->outcome == OLDER;
+                             : 0;
         view = (view ^ token ^ (uint64_t)s->server << 48) * 0x9e3779b97f4a7c15u;
         view ^= view >> 32;
     }
@@ -416,15 +415,11 @@ static void survey_now(struct cluster *c, struct survey *out)
     count_if(r.count == 0, c->identity.server, &out->unchecked);
     for (struct asked *s = r.servers; s < r.servers + r.count; s++) {
         struct answer *a = &s->answer;
-        if (s->outcome == ANSWERED) {
-            a->report.unchecked |=
-                a->checked_view != view || a->epoch < r.epoch;
-        } else if (s->outcome == OLDER) {
-            a->report.unchecked = cluster_may_owe(c, s->server);
-        } else {
+        if (s->outcome != ANSWERED) {
             count_if(true, s->server, &out->silent);
             continue;
         }
+        a->report.unchecked |= a->checked_view != view || a->epoch < r.epoch;
         add_report(&a->report, s->server, out);
     }
     free(r.servers);

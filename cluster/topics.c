@@ -77,10 +77,8 @@ struct asked {
 
 static void set_status(struct topic_answer *a, int status, const char *text)
 {
-    if (status == ERR_UNSUPPORTED) {
-        a->status = err_set(&a->why, status, "it runs an older release");
-    } else if (status == ERR_UNAVAILABLE || status == ERR_TIMEOUT ||
-               status == ERR_UNKNOWN) {
+    if (status == ERR_UNAVAILABLE || status == ERR_TIMEOUT ||
+        status == ERR_UNKNOWN) {
         a->status = err_set(&a->why, ERR_UNAVAILABLE, "it does not answer");
     } else if (status != 0) {
         a->status = err_set(&a->why, status, "%s", text);

@@ -29,11 +29,10 @@
  *   5 record    nothing; answer: u8 phase, u8 source of the root key, a u8 for
  *               each of the FLAGS and a u64 for each of the NUMBERS in
  *               store/health/record.c, text why the data folder refuses writes;
- *               since 0.6.0, u8 fitness and a u64 for each of the
- *               LATER_NUMBERS, text why the files of --tls-cert are refused,
- *               text why a directory is unreachable; since 0.7.0, u64 mark of
- *               root's access keys and text with the paused jobs; since 0.8.0,
- *               text with the late jobs; more may follow
+ *               u8 fitness and a u64 for each of the LATER_NUMBERS, text why
+ *               the files of --tls-cert are refused, text why a directory is
+ *               unreachable, u64 mark of root's access keys, text with the
+ *               paused jobs, text with the late jobs; more may follow
  *   6 pins      u32 milliseconds for which pinned garbage may take up space, or
  *               0; u32 number of runs, at most 1000, and u64 hi and u64 lo of
  *               each; answer: for each run, u8 1 if a read has pinned it; more

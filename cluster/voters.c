@@ -93,7 +93,7 @@ static enum presence presence_of(struct cluster *c, uint32_t server)
     rc = net_call_wait(c->net, server, &call);
     buf_free(&call.reply_head);
     buf_free(&call.reply_body);
-    if (rc == 0 || rc == ERR_UNSUPPORTED) { /* the answer up to release 0.4.0 */
+    if (rc == 0) {
         return PRESENT;
     }
     return rc == ERR_PRECONDITION ? CATCHING_UP : ABSENT;

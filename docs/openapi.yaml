@@ -2474,7 +2474,7 @@ components:
             required: [server, state, drives]
             properties:
               server: {type: integer}
-              state: {type: string, enum: [fresh, older-release, awaited, stale, silent], description: Only a fresh record has the optional members}
+              state: {type: string, enum: [fresh, awaited, stale, silent], description: Only a fresh record has the optional members}
               starting: {type: boolean, description: "Whether it is still starting, as a new server is until it has the catalogue"}
               clock_ms: {$ref: "#/components/schemas/Ms"}
               applied_entry: {type: integer, description: The index of the last log entry that it has applied}
@@ -2611,7 +2611,7 @@ components:
                 properties:
                   id: {type: integer, description: "0 for a standalone server"}
                   name: {type: string}
-                  error: {type: string, description: "The server does not answer, or runs an older release"}
+                  error: {type: string, description: The server does not answer}
                   bytes: {$ref: "#/components/schemas/Count"}
                   shards: {$ref: "#/components/schemas/Count"}
             counted_shards: {type: integer, description: "In the whole store, when the leader last counted; 0 before that. Shared chunks are left out"}

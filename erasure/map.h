@@ -83,9 +83,6 @@ struct map_drive {
     /* Both numbers are known, and the drive could be written if it had space.
      * Otherwise @free_bytes says only whether it takes slots (map_space.h). */
     bool measured;
-    /* A server of its cluster still plans without the rules for local groups.
-     */
-    bool has_older_planner;
 };
 
 #define MAP_ZONES_MAX 16

@@ -422,16 +422,6 @@ static void enter_map(struct planner *p)
     }
 }
 
-static bool any_older_planner(const struct map_drive *drives, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (drives[i].has_older_planner) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int plan_over(const struct placement_map *map,
                      const struct map_drive *drives, size_t count,
                      struct map_plan *out, struct err *err)
@@ -458,9 +448,7 @@ static int plan_over(const struct placement_map *map,
     for (uint32_t g = 0; g < map->count; g++) {
         keep_what_fits(&p, g);
     }
-    if (!any_older_planner(drives, count)) {
-        state_mind_local_groups(p.st, map->policy, p.was);
-    }
+    state_mind_local_groups(p.st, map->policy, p.was);
     loose = place_the_rest(&p, &b.loose_count);
     spread_local_groups(p.st);
     b.st = p.st;

@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "meta/command/command_decode.h"
 #include "meta/tables/registry/meta_cluster.h"
 
 /* The tests build programs of other formats out of this one (Makefile). */
@@ -53,11 +52,6 @@ int format_check_version(const char *version, struct err *err)
                    "godwit %s cannot run in one cluster with godwit %s, which "
                    "needs %s or later",
                    version, format_program(), oldest);
-}
-
-uint32_t format_of_command(int type)
-{
-    return command_row(type)->format;
 }
 
 uint32_t format_of_cluster(const struct meta_registry *r)

@@ -51,9 +51,6 @@ const char *format_release(uint32_t format);
  * @version is too old to run beside this one. */
 [[nodiscard]] int format_check_version(const char *version, struct err *err);
 
-/* Returns the format needed to apply commands of @type (enum command_type). */
-uint32_t format_of_command(int type);
-
 /* Returns the cluster's format, which is the lowest of its servers' formats, but
  * at least FORMAT_OLDEST. If @r lists no servers, it returns this program's
  * format. */

@@ -265,8 +265,6 @@ void meta_wait_ready(struct meta *m)
     pthread_mutex_unlock(&m->apply_mutex);
 }
 
-/* A member's new database gets checksums only once the cluster's format is
- * known (meta_shrink.h). */
 static int open_files(struct meta *m, bool look_only, struct err *err)
 {
     int rc = look_only ? 0 : fs_mkdirs(m->dir, err);
@@ -281,7 +279,7 @@ static int open_files(struct meta *m, bool look_only, struct err *err)
                      "diagnose\"",
                      m->db_path);
     }
-    if (rc == 0 && m->net == NULL && !look_only) {
+    if (rc == 0 && !look_only) {
         rc = meta_db_create(m->db_path, err);
     }
     if (rc == 0) {
@@ -646,8 +644,7 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
         }
         return err_set(err, rc, "%s", why.text);
     }
-    is_stamped = meta_format(m) >= AUDIT_STAMP_FORMAT &&
-                 audit_stamp_add(command, clock_real_ms(), &stamped);
+    is_stamped = audit_stamp_add(command, clock_real_ms(), &stamped);
     rc = propose_and_wait(m, is_stamped ? &stamped : command, p, err);
     buf_wipe(&stamped);
     return rc == 0 ? await_local_copy(m, command, p, err) : rc;

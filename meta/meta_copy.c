@@ -441,7 +441,7 @@ static int open_remote(struct meta_copy *c, uint32_t from, uint64_t index,
         s->applied = load_u64(p + 16);
         memcpy(s->sha256, p + 24, 32);
     }
-    if (rc == 0 && s->applied < index) { /* release 0.2.0 offers it anyway */
+    if (rc == 0 && s->applied < index) {
         rc = err_set(err, ERR_BUSY, "its own copy is not up to date");
     }
     buf_free(&call.reply_head);

@@ -135,7 +135,6 @@ bool meta_still_leads(struct meta *m)
 
 /* ---- Raft's messages ---- */
 
-/* Older releases ignore the body of a frame whose head holds the message. */
 void meta_net_send(void *arg, uint64_t to, const struct buf *message,
                    const struct buf *note)
 {

@@ -269,7 +269,7 @@ static void on_read_call(struct loop_call *call)
 
 void meta_serve_index(struct meta_net *n, struct net_request *r)
 {
-    /* Older programs send no term. No leader has the term 0. */
+    /* No leader has the term 0. */
     uint64_t term = r->head_len == 8 ? load_u64(r->head) : 0;
     struct round *round;
 

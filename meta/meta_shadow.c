@@ -141,12 +141,6 @@ static int read_row(struct meta *one, const char *bucket, bool latest,
 
 /* ---- telling the shadows ---- */
 
-/* Shadows know their owner once all servers count usage. */
-static bool tells_owners(struct meta *m)
-{
-    return meta_format(m) >= format_of_command(COMMAND_USAGE_COUNT);
-}
-
 static int tell_once(struct meta *m, const char *bucket, bool *any,
                      struct err *err)
 {
@@ -162,7 +156,7 @@ static int tell_once(struct meta *m, const char *bucket, bool *any,
     }
     more.rules = bytes_of_buf(&row.rules);
     more.policy = bytes_of_buf(&row.policy);
-    more.owner = bytes_of(tells_owners(m) ? row.owner : NULL);
+    more.owner = bytes_of(row.owner);
     shadow.revision = row.revision;
     shadow.flags = (uint8_t)row.flags;
     shadow.lock = row.lock_len > 0 ? row.lock : NULL;
@@ -372,7 +366,7 @@ static int settle(struct meta *m, const char *bucket, uint64_t stale,
     for (unsigned i = 1; i < meta_partitions(m) && rc == 0 && same; i++) {
         rc = read_row(meta_partition(m, i), bucket, false, &shadow, err);
         same = rc == 0 && agrees(&truth, &shadow) &&
-               (!tells_owners(m) || strcmp(truth.owner, shadow.owner) == 0);
+               strcmp(truth.owner, shadow.owner) == 0;
         row_free(&shadow);
     }
     row_free(&truth);

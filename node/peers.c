@@ -365,7 +365,6 @@ static int look_up(struct peers *p, uint16_t drive, struct shard_store **store,
                                   .is_relayed = relay != NULL && v->is_relayed,
                                   .drive = drive,
                                   .timeout_ms = p->timeout_ms,
-                                  .knows_background = v->knows_background,
                                   .answered_ms = &v->answered_ms};
     if (route->net == NULL || atomic_load(&d->lost)) {
         return err_set(err, ERR_IO, "drive %u: server %u is unreachable",
@@ -458,39 +457,6 @@ void peers_send(struct peers *p, uint16_t drive, struct shard_send *send)
     }
 }
 
-static bool lacks_examine(struct peers *p, uint32_t server)
-{
-    const struct peer_server *v;
-
-    pthread_mutex_lock(&p->mutex);
-    v = peers_find_server(p, server);
-    pthread_mutex_unlock(&p->mutex);
-    return v != NULL && v->lacks_examine;
-}
-
-/* Keeps EXAMINE from the servers that do not know it. A drive's state is known
- * only once its server has said what it knows. */
-static int route_examine(struct peers *p, struct shard_route *r,
-                         struct err *err)
-{
-    uint32_t first = r->is_relayed ? r->relay : r->server;
-
-    if (peers_state(p, r->drive) == PEER_UNREACHABLE) {
-        return err_set(err, ERR_IO, "drive %u: server %u has not answered yet",
-                       (unsigned)r->drive, (unsigned)r->server);
-    }
-    if (lacks_examine(p, r->server) || lacks_examine(p, first)) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "drive %u: it is reached through a server that runs a "
-                       "release before 0.8, which cannot examine shards",
-                       (unsigned)r->drive);
-    }
-    if (lacks_examine(p, r->relay)) {
-        r->relay = 0;
-    }
-    return 0;
-}
-
 void peers_examine(struct peers *p, uint16_t drive, struct shard_examine *e)
 {
     struct shard_store *s;
@@ -498,9 +464,6 @@ void peers_examine(struct peers *p, uint16_t drive, struct shard_examine *e)
     struct err err;
     int rc = look_up_to_ask(p, drive, &s, &route, &err);
 
-    if (rc == 0 && s == NULL) {
-        rc = route_examine(p, &route, &err);
-    }
     if (rc != 0) {
         e->done(e, rc, &err);
     } else if (s != NULL) {

@@ -148,9 +148,7 @@ bool peers_get_now(struct peers *p, uint16_t drive, struct shard_get *get);
 
 /* Examines a shard on any drive, like shard_store_examine. done() gets the
  * errors of peers_get, but ERR_NOT_FOUND always means that the drive lacks the
- * shard, because an unknown drive gives ERR_IO. If the drive's server, or the
- * relay to it, runs a release before 0.8, nothing is sent, and done() gets
- * ERR_UNSUPPORTED at once. */
+ * shard, because an unknown drive gives ERR_IO. */
 void peers_examine(struct peers *p, uint16_t drive, struct shard_examine *e);
 
 struct shard_send {
@@ -160,7 +158,7 @@ struct shard_send {
 };
 /* Has the server of the remote @drive copy a shard to another drive, as
  * background work. done() gets the errors of a get. It gets ERR_IO if the other
- * drive did not take the shard, or if that server runs a release before 0.7. */
+ * drive did not take the shard. */
 void peers_send(struct peers *p, uint16_t drive, struct shard_send *send);
 
 /* Looks up a shard on @drive. If the drive is remote, the call blocks until the

@@ -189,14 +189,11 @@ static void on_stats(struct net_call *c)
     struct peers *p = v->peers;
     struct shard_store_stats *all = NULL;
     size_t count = 0;
-    uint8_t knows = c->reply_body.len > 0 ? c->reply_body.data[0] : 0;
     int status = c->status;
 
     if (status == 0) {
         status = shard_stats_decode(c->reply_head.data, c->reply_head.len, &all,
                                     &count, &c->err);
-        v->knows_background = (knows & SHARD_KNOWS_BACKGROUND) != 0;
-        v->lacks_examine = (knows & SHARD_KNOWS_EXAMINE) == 0;
     }
     if (status == 0) {
         status = shard_stats_decode_body(c->reply_body.data, c->reply_body.len,

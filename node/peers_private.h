@@ -34,8 +34,6 @@ struct peer_server {
     atomic_ullong answered_ms; /* a verb, last */
     uint64_t polled_ms;        /* its last direct answer to STATS */
     uint64_t heard_ms;         /* its last peers_heard */
-    atomic_bool knows_background;
-    atomic_bool lacks_examine; /* its last answer to STATS has said so */
     struct peer_poll direct, relayed;
     uint64_t polled_round; /* of the last direct poll that has ended */
     bool is_cut_off;       /* the last direct poll has failed, */

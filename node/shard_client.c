@@ -207,7 +207,7 @@ void shard_client_put(const struct shard_route *r, struct shard_put *put)
                           .group = put->group,
                           .length = put->length,
                           .frees = put->frees,
-                          .background = put->background && r->knows_background};
+                          .background = put->background};
     struct asked *x;
 
     CHECK(put->length >= 1);
@@ -236,7 +236,7 @@ void shard_client_get(const struct shard_route *r, struct shard_get *get)
                           .key = get->key,
                           .offset = get->offset,
                           .length = get->length,
-                          .background = get->background && r->knows_background};
+                          .background = get->background};
     struct asked *x;
 
     if (get->length < 1 || get->offset >= SHARD_BYTES_MAX ||

@@ -32,7 +32,6 @@ struct shard_route {
     bool is_relayed; /* only that one does */
     uint16_t drive;
     uint64_t timeout_ms;
-    bool knows_background; /* the server: SHARD_KNOWS_BACKGROUND */
     /* When the server last answered put, get or delete (clock_mono_ms); kept
      * until they are done. NULL: not asked for. */
     atomic_ullong *answered_ms;

@@ -285,9 +285,7 @@ struct shard_store_stats {
     uint64_t corrupt; /* damaged blocks ever found on this disk */
     uint64_t scrubbed_bytes;
     uint64_t compacted_bytes;
-    /* Servers up to release 0.4 do not report the next fields, which are then
-     * 0. The first two are as in base/files/disk.h, and stay when the drive
-     * fails. */
+    /* These two are as in base/files/disk.h, and stay when the drive fails. */
     uint64_t disk;
     uint64_t file_system;
     /* How many working drives, of any server, are on that file system, and this

@@ -620,7 +620,7 @@ int shard_stats_decode(const void *p, size_t len,
 void shard_stats_encode_body(const struct shard_store_stats *drives,
                              size_t count, struct buf *out)
 {
-    put_u8(out, SHARD_KNOWS_BACKGROUND | SHARD_KNOWS_EXAMINE);
+    put_u8(out, SHARD_KNOWS_ALL);
     for (const struct shard_store_stats *s = drives; s < drives + count; s++) {
         put_u64(out, s->disk);
         put_u64(out, s->file_system);
@@ -640,10 +640,8 @@ int shard_stats_decode_body(const void *p, size_t len,
 {
     struct wire_reader r;
 
-    if (len <= 1) {
-        return 0;
-    }
-    wire_init(&r, (const uint8_t *)p + 1, len - 1);
+    wire_init(&r, p, len);
+    get_u8(&r);
     for (struct shard_store_stats *s = drives; s < drives + count; s++) {
         s->disk = get_u64(&r);
         s->file_system = get_u64(&r);

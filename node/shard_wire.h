@@ -20,8 +20,8 @@
  *   1 PUT          4    20  key
  *                 24     4  placement group
  *                 28     4  length of the body, 1..8388608; + 2^31 if the write
- *                           frees more than it takes, and may use the reserve
- *                           (from format 4 on); + 2^30 for background work
+ *                           frees more than it takes, and may use the reserve;
+ *                           + 2^30 for background work
  *                 32     4  CRC32C of the body
  *   2 GET          4    20  key
  *                 24     4  offset, below 8388608
@@ -93,10 +93,8 @@
  *                   bytes compacted
  *      112       r  reason of full and failed: text without a NUL
  *
- * From 0.4.0 on, the answer to STATS has a body. Bit 0 of its first byte says
- * that the server knows the mark for background work, which is sent only to
- * such servers. Bit 1, from 0.8.0 on, says the same of EXAMINE. From 0.5.0 on,
- * these fields follow for each drive, in the same order. Further bytes are
+ * The answer to STATS also has a body. It begins with the byte SHARD_KNOWS_ALL.
+ * These fields follow for each drive, in the same order. Further bytes are
  * ignored.
  *
  *   offset    size  field
@@ -142,11 +140,9 @@ enum shard_verb {
 #define SHARD_LIST_MAX 1024 /* shards in one answer */
 #define SHARD_STATS_MAX 256 /* drives in one answer */
 #define SHARD_ANY_GROUP UINT32_MAX
-/* The body of the reply to STATS begins with a byte with these bits. Releases
- * up to 0.3 send no body, and refuse a request that is marked as background
- * work. */
-#define SHARD_KNOWS_BACKGROUND 1
-#define SHARD_KNOWS_EXAMINE 2 /* from release 0.8 on */
+/* Release 0.8.0 marks background work, and sends EXAMINE, only to servers that
+ * set these two bits. */
+#define SHARD_KNOWS_ALL 3
 
 /* ---- questions ---- */
 
@@ -245,12 +241,10 @@ void shard_stats_encode(const struct shard_store_stats *drives, size_t count,
 int shard_stats_decode(const void *p, size_t len,
                        struct shard_store_stats **drives, size_t *count,
                        struct err *err);
-/* Encodes the body of that reply. It has the fields that servers up to release
- * 0.4 would refuse in the head. */
+/* Encodes the body of that reply. */
 void shard_stats_encode_body(const struct shard_store_stats *drives,
                              size_t count, struct buf *out);
-/* Completes the @drives of a decoded head. The body of an older server leaves
- * them as they are. */
+/* Completes the @drives of a decoded head. */
 int shard_stats_decode_body(const void *p, size_t len,
                             struct shard_store_stats *drives, size_t count,
                             struct err *err);

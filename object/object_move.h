@@ -27,8 +27,8 @@
  * Two servers with different layouts may each take their own copy of a shard
  * for the stray. Each marks its copy as leaving (node/peers.h) before it asks
  * about the other, and a leaving copy is never verified. So the server that
- * marks last gets a refusal, and keeps its copy. Releases before 0.7 set no
- * mark, so the job "strays" also fetches the newest layout before each search.
+ * marks last gets a refusal, and keeps its copy. The job "strays" also fetches
+ * the newest layout before each search.
  *
  * Threads: any, but only one thread at a time may call object_settle. Calls may
  * block until they time out.

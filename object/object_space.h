@@ -6,8 +6,8 @@
  * (object_put.h). Work that frees space, such as compaction and purges, is
  * exempt, and so is the catalogue's mirror.
  *
- * A drive whose space is unknown sets no limit, because it has failed, is
- * read-only, or belongs to a server of a release before 0.5.
+ * A drive whose space is unknown sets no limit, because it has failed or is
+ * read-only.
  *
  * Threads: any.
  */

@@ -427,8 +427,7 @@ static void prepare(struct batch *b, const struct batch_object *o,
     }
     if (rc == 0) {
         command_add_more(&item->command, 0, &more);
-        version_order_add_option(&item->command,
-                                 meta_format(b->r->store->meta));
+        version_order_add_option(&item->command);
     } else if (item->status == BATCH_RETRY && !b->replied) {
         not_now(b, rc == ERR_POLICY, rc, &err);
         log_line(LOG_WARN,

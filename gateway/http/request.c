@@ -581,7 +581,7 @@ int request_propose_wait(struct request *r, struct meta_proposal *p,
     if (rc != 0) {
         return rc;
     }
-    revocation_add_option(&r->command, meta_format(r->store->meta), r->time_ms);
+    revocation_add_option(&r->command, r->time_ms);
     request_say_who(r);
     return meta_propose_wait(r->store->meta, &r->command, p, err);
 }
@@ -615,7 +615,7 @@ int request_abort_upload(struct request *r, const char *key,
  * and so does the audit log if a retention is bypassed. */
 static void finish_command(struct request *r)
 {
-    version_order_add_option(&r->command, meta_format(r->store->meta));
+    version_order_add_option(&r->command);
     if ((r->target != NULL && r->target->tells) ||
         request_header(r, "x-amz-bypass-governance-retention") != NULL) {
         request_say_who(r);

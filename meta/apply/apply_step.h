@@ -370,8 +370,6 @@ int bundle_join(struct step *s, uint64_t body, const uint8_t *manifest,
 /* May the first body of a run name this? Status ERR_BUSY if it has a slice of a
  * chunk that may be gone. */
 int bundle_judge_first(struct step *s, const struct command_bytes *manifest);
-/* Call when the first body names the run of @manifest. */
-int bundle_begin(struct step *s, const uint8_t *manifest, size_t len);
 /* The chunk of a garbage run is gone. */
 int bundle_forget(struct step *s, const uint8_t *manifest, size_t len);
 /* Call one of these after apply_manifest_release: the first if @body was stored

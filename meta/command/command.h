@@ -159,7 +159,6 @@ struct meta_content {
     size_t manifest_len;
 };
 
-#define META_FORMAT_LOCKS 11
 #define META_SESSION_MAX 384 /* leaves room in an audit entry's detail */
 
 /* Optional fields of a command. A zeroed struct sets none of them. */
@@ -179,7 +178,7 @@ struct command_more {
     bool hold;
     bool bypass;    /* the requester may bypass GOVERNANCE retention */
     bool locked;    /* BUCKET_CREATE: enable Object Lock and versioning */
-    bool versioned; /* BUCKET_CREATE: enable versioning; needs format 9 */
+    bool versioned; /* BUCKET_CREATE: enable versioning */
     /* For OBJECT_PUT, these flags say that the object came from a POST form or
      * from a copy request. The flags select the type of the event
      * notification. */
@@ -194,14 +193,13 @@ struct command_more {
      * command fails with ERR_DENIED if the device is unknown or revoked, and
      * with ERR_LIMIT if @sequence - @floor >= META_DELIVERED_MAX. */
     uint64_t device, sequence, floor;
-    /* A fingerprint of the object that the device delivers, or 0. The field may
-     * be set only if the cluster uses data format 7 or later. If a device
+    /* A fingerprint of the object that the device delivers, or 0. If a device
      * repeats a sequence number with a different fingerprint, the command fails
      * with ERR_MISMATCH. */
     uint64_t mark;
     struct command_replica replica;
-    /* Set it from META_FORMAT_ORDER on. The event of a replica that arrives
-     * behind a newer version then sorts before that version's. And tags, holds
+    /* With this, the event of a replica that arrives
+     * behind a newer version sorts before that version's. And tags, holds
      * and retentions get their stamps even after the bucket's link has ended.
      */
     bool ordered;
@@ -224,7 +222,6 @@ struct command_more {
     /* An OBJECT_PUT also aborts this multipart upload of the same key, or fails
      * with ERR_NO_UPLOAD. It has META_UPLOAD_ID bytes. */
     const uint8_t *upload;
-    /* The next three need META_FORMAT_LOCKS. */
     /* BUCKET_CONFIG: a policy that enables Object Lock leaves the link on. */
     bool keeps_link;
     /* OBJECTS_DELETE with @bypass: each deletion gets an audit entry. */

@@ -3,14 +3,8 @@
 #include "meta/command/command_decode.h"
 #include "meta/command/partition.h"
 #include "meta/tables/audit/audit_stamp.h"
-#include "meta/tables/moves/command_move.h"
-#include "meta/tables/objects/version_order.h"
 #include "meta/tables/replication/lock_setter.h"
-#include "meta/tables/users/revocation.h"
 
-#define FORMAT_ALONE 3
-#define FORMAT_USAGE 6
-#define FORMAT_MARK 7
 #define OPTION_REPLICA 23
 #define OPTION_FIELDS_MAX 6
 
@@ -20,7 +14,7 @@ struct option {
     /* The option is written unless this member is zero. If the option has no
      * fields, the member is a bool that says so. */
     size_t offset, size;
-    uint32_t format;
+    uint32_t format; /* of the first program that knew it (meta/format.h) */
     struct field fields[OPTION_FIELDS_MAX + 1];
     enum command_type only[3]; /* if any, only these commands may have it */
 };
@@ -51,18 +45,18 @@ static const struct option options[] = {
             FIELD_U64(sequence, 1, INT64_MAX), FIELD_U64(floor, FIELD_SIGNED)},
            {COMMAND_OBJECT_PUT, COMMAND_OBJECT_DELETE,
             COMMAND_UPLOAD_COMPLETE}),
-    OPTION(10, "versioned", versioned, META_FORMAT_BACKLOG),
+    OPTION(10, "versioned", versioned, 9),
     OPTION(20, "posted", posted, 1),
     OPTION(21, "copied", copied, 1),
-    OPTION(22, "mark", mark, FORMAT_MARK, {FIELD_U64(mark, 1, INT64_MAX)}),
-    OPTION(OPTION_REPLICA, "replica", replica.site, META_FORMAT_REPLICAS,
+    OPTION(22, "mark", mark, 7, {FIELD_U64(mark, 1, INT64_MAX)}),
+    OPTION(OPTION_REPLICA, "replica", replica.site, 7,
            {FIELD_U64(replica.site, 1, INT64_MAX),
             FIELD_U64(replica.origin, 1, META_OWED_REMOVAL - 1),
             FIELD_U64(replica.modified_ms, 0, REPLICA_TIME_MAX),
             FIELD_U64(replica.here, 1, INT64_MAX),
             FIELD_U64(replica.stamp, 0, REPLICA_STAMP_MAX),
             FIELD_U8(replica.how, 0, REPLICA_ERASE)}),
-    OPTION(24, "ordered", ordered, META_FORMAT_ORDER),
+    OPTION(24, "ordered", ordered, 10),
     OPTION(40, "ticket", ticket, 1, {FIELD_U64(ticket, FIELD_ANY)}),
     OPTION(41, "rules", rules.len, 1, {FIELD_REST(rules, 0, META_CONFIG_MAX)}),
     OPTION(42, "origin", origin.partition, 1,
@@ -72,35 +66,35 @@ static const struct option options[] = {
            {COMMAND_AUDIT_APPEND}),
     OPTION(43, "policy", policy.len, 1,
            {FIELD_REST(policy, 0, META_CONFIG_MAX)}),
-    OPTION(44, "alone", alone, FORMAT_ALONE),
-    OPTION(45, "owner", owner.p, FORMAT_USAGE,
+    OPTION(44, "alone", alone, 3),
+    OPTION(45, "owner", owner.p, 6,
            {FIELD_REST(owner, 0, META_USER_MAX)}, {COMMAND_BUCKET_SHADOW}),
-    OPTION(46, "upload", upload, FORMAT_USAGE,
+    OPTION(46, "upload", upload, 6,
            {FIELD_ID(upload, META_UPLOAD_ID)}, {COMMAND_OBJECT_PUT}),
-    OPTION(60, "keeps_link", keeps_link, META_FORMAT_LOCKS,
+    OPTION(60, "keeps_link", keeps_link, 11,
            .only = {COMMAND_BUCKET_CONFIG}),
-    OPTION(61, "itemized", itemized, META_FORMAT_LOCKS,
+    OPTION(61, "itemized", itemized, 11,
            .only = {COMMAND_OBJECTS_DELETE}),
-    OPTION(62, "basis", basis, META_FORMAT_BASIS,
+    OPTION(62, "basis", basis, 11,
            {FIELD_DIGEST(basis, META_BASIS)},
            {COMMAND_REMOTE_PUT, COMMAND_REMOTE_PUT_CA,
             COMMAND_REMOTE_IDENTITY}),
-    OPTION(70, "ledger", ledger_ms, META_FORMAT_REVOCATIONS,
+    OPTION(70, "ledger", ledger_ms, 11,
            {FIELD_U64(ledger_ms, 1, REPLICA_TIME_MAX)}),
-    OPTION(71, "ledger_ids", ledger_ids, META_FORMAT_REVOKED_IDS),
-    OPTION(72, "lock_setter", lock_setter, META_FORMAT_LOCK_SETTERS,
+    OPTION(71, "ledger_ids", ledger_ids, 12),
+    OPTION(72, "lock_setter", lock_setter, 12,
            {FIELD_U8(lock_setter, LOCK_BY_CLIENT, LOCK_BY_STORE)}),
-    OPTION(79, "monotonic", monotonic, META_FORMAT_MONOTONIC),
-    OPTION(80, "with_rules", with_rules, META_FORMAT_WITH_RULES),
-    OPTION(85, "silent", silent, META_FORMAT_SILENT),
-    OPTION(90, "keeps_ages", keeps_ages, META_FORMAT_KEEPS_AGES,
+    OPTION(79, "monotonic", monotonic, 12),
+    OPTION(80, "with_rules", with_rules, 13),
+    OPTION(85, "silent", silent, 14),
+    OPTION(90, "keeps_ages", keeps_ages, 14,
            .only = {COMMAND_CLOCK_FOLLOW}),
-    OPTION(91, "hides_prefix", hides_prefix, META_FORMAT_HIDES_PREFIX,
+    OPTION(91, "hides_prefix", hides_prefix, 14,
            .only = {COMMAND_FETCH_ASK}),
-    OPTION(95, "replaces", replaces, META_FORMAT_REPLACES,
+    OPTION(95, "replaces", replaces, 14,
            {FIELD_DIGEST(replaces, META_RECORD_DIGEST)},
            {COMMAND_BUCKET_CONFIG, COMMAND_AUDIT_APPEND, COMMAND_PART_PUT}),
-    OPTION(254, "session", session.len, META_FORMAT_LOCKS,
+    OPTION(254, "session", session.len, 11,
            {FIELD_REST(session, 1, META_SESSION_MAX)}),
     OPTION(255, "actor", actor.p, 1, {FIELD_REST(actor, 0, META_TAGS_MAX)}),
 };
@@ -299,14 +293,8 @@ static const char *find_misfit(const struct command *c)
                                                                       : NULL;
 }
 
-static void need(struct field_decoder *d, uint32_t format)
-{
-    d->format = format > d->format ? format : d->format;
-}
-
 void command_options_decode(struct field_decoder *d, struct command *c)
 {
-    const struct command_replica *replica = &c->more.replica;
     const struct option *o = options;
 
     while (d->failed == NULL && d->r.left > 0) {
@@ -319,14 +307,12 @@ void command_options_decode(struct field_decoder *d, struct command *c)
         } else if (!get_option(&d->r, o, c)) {
             d->failed = o->name;
         } else {
-            need(d, o++->format);
+            d->format = o->format > d->format ? o->format : d->format;
+            o++;
         }
     }
     d->failed = d->failed != NULL ? d->failed : find_misfit(c);
     if (d->failed != NULL) {
         wire_fail(&d->r);
     }
-    need(d, audit_stamp_of(c).time_ms != 0 ? AUDIT_STAMP_FORMAT : 0);
-    need(d, replica->name != 0 ? META_FORMAT_IDS : 0);
-    need(d, replica->site != 0 && c->more.bypass ? META_FORMAT_BACKLOG : 0);
 }

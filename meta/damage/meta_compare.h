@@ -15,8 +15,6 @@
 struct err;
 struct meta;
 
-#define META_FORMAT_COMPARE 14 /* of the program */
-
 /* Indexes of different eras (meta/db/meta_era.h) have nothing in common. */
 struct meta_log_place {
     uint64_t era, index;

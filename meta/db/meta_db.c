@@ -122,8 +122,8 @@ int meta_db_rollback(struct meta_db *db, struct err *err)
 }
 
 /* From format @from (0: an empty file) to ours, in the transaction under way.
- * Programs older than @since stay shut out. */
-static int take_steps(struct meta_db *db, int from, int since, struct err *err)
+ */
+static int take_steps(struct meta_db *db, int from, struct err *err)
 {
     char version[128];
     int rc = 0;
@@ -137,9 +137,7 @@ static int take_steps(struct meta_db *db, int from, int since, struct err *err)
     if (rc == 0) {
         snprintf(version, sizeof version,
                  "PRAGMA application_id = %d; PRAGMA user_version = %d",
-                 APPLICATION_ID,
-                 (since > DB_FORMAT_SINCE ? since : DB_FORMAT_SINCE) << 16 |
-                     DB_FORMAT);
+                 APPLICATION_ID, DB_FORMAT_SINCE << 16 | DB_FORMAT);
         rc = meta_db_exec(db, version, err);
     }
     return rc == 0 ? meta_db_exec(db, "COMMIT", err) : rc;
@@ -165,31 +163,18 @@ static int check_format(struct meta_db *db, const char *path, struct err *err)
                        "%s: format %lld is not known (this program writes %d)",
                        path, (long long)format, DB_FORMAT);
     }
-    if (format >= DB_FORMAT) {
+    if (format > DB_FORMAT ||
+        (format == DB_FORMAT && since >= DB_FORMAT_SINCE)) {
         return 0;
     }
     rc = meta_db_exec(db, "BEGIN IMMEDIATE", err);
     if (rc == 0) {
-        rc = take_steps(db, (int)format, (int)(user_version >> 16), err);
+        rc = take_steps(db, (int)format, err);
     }
     /* On failure the connection is closed, which rolls back. */
     return rc == 0 ? 0
                    : err_wrap(err, rc, "%s: upgrading from format %lld to %d",
                               path, (long long)format, DB_FORMAT);
-}
-
-int meta_db_require_format(struct meta_db *db, int format, struct err *err)
-{
-    int64_t version = 0;
-    char text[64];
-    int rc = pragma_number(db, "PRAGMA user_version", &version, err);
-
-    if (rc != 0 || version >> 16 >= format) {
-        return rc;
-    }
-    snprintf(text, sizeof text, "PRAGMA user_version = %d",
-             format << 16 | (int)(version & 0xffff));
-    return meta_db_exec(db, text, err);
 }
 
 void meta_db_close(struct meta_db *db)
@@ -230,7 +215,7 @@ int meta_db_create(const char *path, struct err *err)
 {
     struct meta_db db = {.sqlite = NULL};
     struct stat st;
-    char *made;
+    char *made, text[64];
     int rc;
 
     if (stat(path, &st) == 0 ? st.st_size > 0 : errno != ENOENT) {
@@ -247,7 +232,9 @@ int meta_db_create(const char *path, struct err *err)
              : meta_db_error(&db, made, err);
     if (rc == 0) {
         meta_db_reserve_sums(db.sqlite);
-        rc = meta_db_require_format(&db, DB_FORMAT_SUMS, err);
+        snprintf(text, sizeof text, "PRAGMA user_version = %d",
+                 DB_FORMAT_SINCE << 16);
+        rc = meta_db_exec(&db, text, err);
     }
     meta_db_close(&db);
     if (rc == 0) {

@@ -25,31 +25,12 @@ struct err;
  * A body of 4 KiB fills one overflow page and a little of another. */
 #define META_DB_PAGE 4096
 #define DB_FORMAT 17
-/* The oldest format whose programs can use a database of DB_FORMAT. Later
- * formats only add tables, indexes, and columns that stay 0 until a command
- * arrives that no older program has to apply (format.h). This matters because
- * servers of any version copy databases to each other during an upgrade. If it
- * differs from the format, user_version holds it in the 16 bits above the
- * format's 16 bits. */
-#define DB_FORMAT_SINCE 4
-/* The first format that maintains the counters in table usage. */
-#define DB_FORMAT_USAGE 9
-/* The first format whose programs obey table key_terms. */
-#define DB_FORMAT_KEY_TERMS 11
-/* The first format whose programs know bytes that are stored at a remote. */
-#define DB_FORMAT_AWAY_TABLES 12
-/* The first format whose programs keep the names of versions. */
-#define DB_FORMAT_NAMES 12
-/* The first format whose programs keep every table of the shared chunks. */
-#define DB_FORMAT_BUNDLES 12
-/* The first format whose programs keep timelines, and obey the table doubt. */
-#define DB_FORMAT_TIMELINES 13
-/* The first format whose programs keep the checksums of pages (page_sum.h). */
-#define DB_FORMAT_SUMS 13
-/* The first format whose programs all write the right global parity. */
-#define DB_FORMAT_PROOFS 17
-/* The first format whose programs keep erased keys out of the table walk. */
-#define DB_FORMAT_WALKS 17
+/* The oldest format whose programs can use a database of DB_FORMAT, and
+ * user_version holds it in the 16 bits above the format's 16 bits. It must not
+ * exceed the previous release's format, because servers copy databases to each
+ * other during an upgrade. So a new format only adds tables, indexes, and
+ * columns that stay 0 until a command of that format arrives (format.h). */
+#define DB_FORMAT_SINCE 17
 
 /* Bits of the column flags in the tables version and history. */
 enum {
@@ -151,10 +132,6 @@ void meta_db_close(struct meta_db *db); /* safe if it was never opened */
  * ERR_FULL if committed data did not fit on the disk and is lost
  * (meta_wal.h). */
 int meta_db_finish(struct meta_db *db, struct err *err);
-
-/* Marks the database, in the current transaction, so that only programs that
- * know @format will open it. */
-int meta_db_require_format(struct meta_db *db, int format, struct err *err);
 
 /* Sets @err to "<what>: <SQLite's message>" and returns ERR_CORRUPT, ERR_FULL,
  * ERR_NOMEM or ERR_IO. A damaged page gives ERR_IO, because callers take

@@ -15,7 +15,7 @@
 
 /* The statuses with which the later era answers META_CONTEST. */
 enum {
-    CONTEST_STANDS = ERR_UNSUPPORTED, /* all that release 0.4.0 can say */
+    CONTEST_STANDS = ERR_UNSUPPORTED,
     CONTEST_RAN_FIRST = ERR_EXISTS,
     CONTEST_UNDECIDED = ERR_UNAVAILABLE,
 };

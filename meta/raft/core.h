@@ -39,28 +39,23 @@
  * L3  While a member fetches a snapshot, the leader goes on offering that one,
  *     and the member needs the entries after it.
  *
- * While a cluster is upgraded, members of release 0.1 stand beside these. They
- * run libraft 0.15, which asks for more than the rules of Raft do:
+ * These rules go beyond those of Raft:
  *
- * C1  An APPEND commits nothing behind its own entries: release 0.1 commits up
- *     to what it has stored, whoever that is from.
+ * C1  An APPEND commits nothing behind its own entries.
  * C2  A pre-vote that is granted is answered with the term that was asked for,
- *     and one that is refused with the higher of that and the voter's. Release
- *     0.1 passes over answers of a lower term, and ends when one is granted in
- *     a higher. Without the higher one nobody is elected when the longest log
- *     has the lowest term.
- * C3  A refused APPEND names the index before its entries, by which release 0.1
+ *     and one that is refused with the higher of that and the voter's. Without
+ *     the higher one nobody is elected when the longest log has the lowest
+ *     term.
+ * C3  A refused APPEND names the index before its entries, by which the leader
  *     knows which of them is meant. The leader bears a refusal that names
- *     another: release 0.1 names one that is not there while it writes what
- *     another leader sent.
+ *     another.
  * C4  Spare members get nothing, not even heartbeats.
  * C5  The leader sends a change of members only once that is on its own disk.
  *     If it is lost with the leader, which is the last voter by it, nobody can
  *     be elected.
  * C6  Whoever is asked votes, also who has no vote by the members that it knows
  *     (4.2.2). Who asks knows whether that counts.
- * C7  A leader that hands over sends STAND when all is stored there: release
- *     0.1 asks for no votes while it writes.
+ * C7  A leader that hands over sends STAND when all is stored there.
  * C8  Who has let go of what it is sent answers with what is committed, so the
  *     leader goes on from there.
  *
@@ -88,7 +83,6 @@
  *     by itself. It is elected if all members without a vote agree. The member
  *     then acknowledges as usual, and its target is the term's first entry.
  * F5  A leader sends entries again that a member has acknowledged and lacks.
- *     Release 0.2 does not, so the member makes such a leader step down.
  * F6  If a loss goes unnoticed, a leader may lack committed entries. A member
  *     that has them ends before it changes anything (raft_terms.h).
  *

@@ -1,10 +1,6 @@
 /* A member that has forgotten what it stored: core.h, F1 to F5. */
 #include "meta/raft/core_internal.h"
 
-/* Refusals that a leader of an older release ignores for so many election
- * timeouts were not merely slow. */
-#define IGNORED_TIMEOUTS 4
-
 /* ---- evidence ---- */
 
 static void forget(struct raft_core *c)
@@ -44,23 +40,6 @@ void core_forgot_check(struct raft_core *c, const struct raft_message *m)
 
 /* ---- catching up ---- */
 
-/* F5. A leader of release 0.2 never sends again what was once acknowledged, but
- * its successor knows of no acknowledgements. */
-static void depose_if_ignored(struct raft_core *c, const struct raft_message *m)
-{
-    uint64_t since_ms = c->forgot.refusing_ms;
-
-    if (m->note.present || m->type == RAFT_SNAPSHOT || c->fetching) {
-        c->forgot.refusing_ms = 0;
-    } else if (since_ms != 0 &&
-               c->now - since_ms >
-                   IGNORED_TIMEOUTS * (uint64_t)c->o.election_ms &&
-               core_holds(c, RAFT_RULE_FORGOT_DEPOSE)) {
-        c->forgot.refusing_ms = 0;
-        core_step_down(c, c->term + 1);
-    }
-}
-
 void core_forgot_heard(struct raft_core *c, const struct raft_message *m)
 {
     struct core_forgot *f = &c->forgot;
@@ -79,7 +58,6 @@ void core_forgot_heard(struct raft_core *c, const struct raft_message *m)
                                             .peer = m->peer,
                                             .round = f->nonce});
     }
-    depose_if_ignored(c, m);
 }
 
 void core_forgot_target(struct raft_core *c, const struct raft_message *m)
@@ -111,11 +89,6 @@ void core_forgot_answer(struct raft_core *c, struct raft_message m)
             return;
         }
         m.index = has;
-    }
-    if (m.rejected == 0) {
-        f->refusing_ms = 0;
-    } else if (f->nonce != 0 && f->refusing_ms == 0) {
-        f->refusing_ms = c->now;
     }
     core_send(c, &m);
 }

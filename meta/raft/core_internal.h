@@ -73,7 +73,6 @@ struct core_forgot {
     uint64_t target;      /* 0: it is not known yet */
     bool admitted;        /* F4 */
     uint64_t ask_ms;      /* when to ask for the target again */
-    uint64_t refusing_ms; /* since when no entries fit; or 0 */
     struct raft_message withheld; /* the last answer that was not sent */
 };
 

@@ -80,9 +80,8 @@
      * votes of all other members. */                                          \
     R(PAIR, "pair")                                                            \
     R(PAIR_MEMBERS, "pair-members")                                            \
-    /* F5: a leader sends again what was acknowledged, or it is deposed. */    \
+    /* F5: a leader sends again what was acknowledged. */                      \
     R(GO_BACK, "go-back")                                                      \
-    R(FORGOT_DEPOSE, "forgot-depose")                                          \
     /* F6: a member ends if the leader contradicts what it has applied, also   \
      * after a restart, in a term of the same number, or by a snapshot. */     \
     R(DIVERGED_APPLIED, "diverged-applied")                                    \

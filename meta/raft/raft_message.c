@@ -281,16 +281,12 @@ int raft_note_decode(const void *p, size_t len, struct raft_note *out,
     n.held.index = get_u64(&r);
     n.held.index_term = get_u64(&r);
     raft_terms_decode(&r, terms);
-    if (r.left > 0) {
-        n.need.server = get_u64(&r);
-        n.need.index = get_u64(&r);
-        n.commit = get_u64(&r);
-    }
-    if (r.left > 0) {
-        n.health.fitness = get_u8(&r);
-        n.health.is_unheard = get_u8(&r) != 0;
-        n.health.delay_ms = get_u64(&r);
-    }
+    n.need.server = get_u64(&r);
+    n.need.index = get_u64(&r);
+    n.commit = get_u64(&r);
+    n.health.fitness = get_u8(&r);
+    n.health.is_unheard = get_u8(&r) != 0;
+    n.health.delay_ms = get_u64(&r);
     if (!wire_ok(&r)) {
         return err_set(err, ERR_BAD_INPUT,
                        "raft message: its note is malformed");

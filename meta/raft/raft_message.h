@@ -14,17 +14,16 @@
  *                  u8 role, text address
  *     6 STAND      u64 term; u64 index and u64 term of the last entry
  *
- * Release 0.1 reads and writes the same. CONFIRM and CONFIRMED are no messages
- * there but a question of their own (docs/internals/WIRE.md, service 3), which
- * the network asks and answers. So are ASK_TARGET and TARGET.
+ * CONFIRM and CONFIRMED do not travel as messages, but as a question of their
+ * own (docs/internals/WIRE.md, service 3), which the network asks and answers.
+ * So do ASK_TARGET and TARGET.
  *
- * A message may come with a note, which travels where releases before 0.3 do
- * not look (docs/internals/WIRE.md). Later releases may add to its end.
+ * A message may come with a note, which travels beside it
+ * (docs/internals/WIRE.md). Later releases may add to its end.
  *
  *     u64 forgot; u64 admitted; u64 target; u64 term, u64 index and u64 term of
- *     that entry, as held; terms (raft_terms.h)
- *     since 0.4: u64 server and u64 index, as needed; u64 commit
- *     since 0.6: u8 fitness; u8 unheard; u64 delay
+ *     that entry, as held; terms (raft_terms.h); u64 server and u64 index, as
+ *     needed; u64 commit; u8 fitness; u8 unheard; u64 delay
  *
  * Threads: any.
  */

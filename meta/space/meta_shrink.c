@@ -39,9 +39,6 @@
 /* Between two attempts to fetch a copy: this, and as long as the last one took,
  * because each may cost another member a copy. */
 #define REPAIR_MS 1000
-/* No server of a cluster of this format can run a release that would write
- * pages without their checksums. */
-#define FORMAT_SUMS 9
 
 static const struct alarm_kind unchecked = {
     "catalogue-unchecked",
@@ -185,7 +182,7 @@ int meta_shrink_finish(struct meta_shrink *s, struct err *err)
 /* Is the database to get checksums? apply_mutex held. */
 static bool needs_sums(const struct meta_shrink *s)
 {
-    return s->adds_sums && !s->m->has_sums && meta_format(s->m) >= FORMAT_SUMS;
+    return s->adds_sums && !s->m->has_sums;
 }
 
 /* ---- the keeper ---- */
@@ -314,10 +311,7 @@ static int catch_up(struct meta_shrink *s, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    if (meta_vfs_has_sums(db.sqlite)) {
-        rc = meta_db_require_format(&db, DB_FORMAT_SUMS, err);
-    }
-    rc = rc == 0 ? meta_apply_init(&apply, &db, err) : rc;
+    rc = meta_apply_init(&apply, &db, err);
     apply.partition = s->m->partition;
     for (int i = 0; rc == 0 && bytes > FEW_BYTES; i++) {
         struct meta_entry *list;

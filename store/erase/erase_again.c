@@ -67,8 +67,7 @@ static bool is_interim(const struct request *r)
 static bool keeps_receipt(const struct request *r)
 {
     return r->merge->lost->evidence != LOST_IN_PART &&
-           r->id == r->lost->request.id &&
-           meta_keeps_ledger(r->merge->store->meta);
+           r->id == r->lost->request.id;
 }
 
 static int find_request(struct request *r, struct err *err)
@@ -209,7 +208,7 @@ static int see_listed(const struct request *r, const struct meta_erased *listed,
         return 0;
     }
     return PROPOSE(m, err, ERASE_SOME, .request = r->id,
-                   .flags = erase_pass_flags(m, lost),
+                   .flags = erase_pass_flags(lost),
                    .items = COMMAND_LIST(&item, 1), .time_ms = clock_real_ms());
 }
 
@@ -316,8 +315,7 @@ static int begin_request(struct request *r, struct err *err)
     if (keeps_receipt(r)) {
         return walk_selected(r, see_selected, err);
     }
-    return r->lost->request.state == META_ERASE_DONE &&
-                   meta_keeps_ledger(r->merge->store->meta)
+    return r->lost->request.state == META_ERASE_DONE
                ? walk_selected(r, see_repeated, err)
                : 0;
 }
@@ -365,17 +363,17 @@ static int await_if_locked(struct store *store, const struct doomed *d,
                (unsigned long long)d->item.request);
     log_errf(LOG_WARN, "a new erasure waits for a lock", "%s",
              (const char *)reason.data);
-    meta_erase_request(
-        store->meta,
-        &(struct command_erase){.bucket = bytes_of(d->bucket),
-                                .selector = META_ERASE_VERSION,
-                                .key = d->item.key,
-                                .version = d->item.version,
-                                .field = bytes_of(""),
-                                .value = bytes_of(META_ERASE_HIDE_OLDER),
-                                .reason = bytes_of_buf(&reason),
-                                .by = bytes_of("")},
-        clock_real_ms(), &command);
+    const struct command_erase request = {
+        .bucket = bytes_of(d->bucket),
+        .selector = META_ERASE_VERSION,
+        .key = d->item.key,
+        .version = d->item.version,
+        .field = bytes_of(""),
+        .value = bytes_of(META_ERASE_HIDE_OLDER),
+        .reason = bytes_of_buf(&reason),
+        .by = bytes_of("")};
+    COMMAND(&command, ERASE_REQUEST, .erase = request,
+            .time_ms = clock_real_ms());
     buf_free(&reason);
     rc = propose_and_free(store->meta, &command, err);
     return rc == ERR_LIMIT ? 0 : rc; /* or the server could never start */
@@ -508,11 +506,11 @@ static int end_request(const struct request *r, struct err *err)
     if (lost->state == META_ERASE_CANCELLED) {
         return PROPOSE(m, err, ERASE_CANCEL, .request = r->id);
     }
-    /* With the ledger, no lock has kept what it lists. */
-    return PROPOSE(m, err, ERASE_SOME, .request = r->id,
-                   .flags = command_erase_flags(meta_keeps_ledger(m),
-                                                !lost_erasure_selects(r->lost)),
-                   .time_ms = clock_real_ms());
+    /* No lock has kept what it lists. */
+    return PROPOSE(
+        m, err, ERASE_SOME, .request = r->id,
+        .flags = command_erase_flags(true, !lost_erasure_selects(r->lost)),
+        .time_ms = clock_real_ms());
 }
 
 /* A request ends last, so that a merge which was cut off is repeated. */
@@ -528,7 +526,7 @@ static int merge_catalogue(struct store *store,
             (struct request){.merge = &g, .lost = &lost->requests[i]};
         rc = begin_request(&g.requests[i], err);
     }
-    if (rc == 0 && meta_keeps_ledger(store->meta)) {
+    if (rc == 0) {
         rc = merge_ledger(&g, err);
     }
     for (size_t i = 0; i < lost->request_count && rc == 0; i++) {
@@ -549,21 +547,16 @@ int erase_again(struct store *store, struct err *err)
     uint64_t era = meta_point_now(store->meta, 0).era;
     struct lost_erasures all = {0};
     int rc = lost_erasures_load(data, &all, err);
-    bool any = all.count > 0, has_ledger = meta_keeps_ledger(store->meta);
-    bool facts_wait = false;
+    bool any = all.count > 0;
 
     for (size_t i = 0; i < all.count && rc == 0; i++) {
-        facts_wait |= !has_ledger && all.items[i].fact_count > 0;
         /* In the same era, the catalogue has lost nothing. */
         rc = all.items[i].era != era
                  ? merge_catalogue(store, &all.items[i], err)
                  : 0;
     }
     lost_erasures_free(&all);
-    if (facts_wait) {
-        log_errf(LOG_WARN, "some erased versions may be readable",
-                 "upgrade or remove the other servers, and restart this one");
-    } else if (rc == 0 && any) {
+    if (rc == 0 && any) {
         rc = lost_erasures_save(data, &all, err);
     }
     return rc == 0 ? 0 : err_wrap(err, rc, "erasures from before the restore");

@@ -29,9 +29,6 @@ struct pass {
     /* The newest selected version of the key that the walk has reached. It goes
      * last, so that no older one is current in between. */
     struct command_erased newest;
-    /* Without the ledger, the catalogue would remove any delete marker. */
-    bool marker_hides; /* @newest is one, with an object below it */
-    bool left_marker;  /* the walk has left such a marker */
 };
 
 /* ---- proposing ---- */
@@ -49,7 +46,7 @@ static int propose(struct pass *p, unsigned more_flags, struct err *err)
     int rc = 0;
 
     CHECK((more_flags & ERASE_ENDS) == 0 || p->newest.key.p == NULL);
-    if (p->has_origins && (p->flags & ERASE_KEEPS_LEDGER) != 0) {
+    if (p->has_origins) {
         rc = erase_origins_record(p->store->meta, p->erase, p->items, p->count,
                                   err);
     }
@@ -91,11 +88,6 @@ static int end_key(struct pass *p, struct err *err)
     if (newest.key.p == NULL) {
         return 0;
     }
-    if (p->marker_hides && (p->flags & ERASE_KEEPS_LEDGER) == 0) {
-        p->left_marker = true;
-        free((char *)newest.key.p);
-        return 0;
-    }
     return add_item(p, newest, err);
 }
 
@@ -108,20 +100,14 @@ static int add_version(void *arg, const struct meta_list_entry *e,
                                         e->version, e->modified_ms,
                                         e->size_bytes, how};
     bool same_key = key != NULL && strcmp(key, e->name) == 0;
-    bool under_marker = same_key && p->newest.how == META_ERASED_MARKER;
-    /* Without the ledger, only a marker that is there can hide what is kept. */
-    bool takes_over =
-        (p->flags & ERASE_KEEPS_LEDGER) == 0 && e->is_marker && !under_marker;
     int rc;
 
     p->has_origins |= s3_attrs_has(e->attrs, e->attrs_len, ORIGINS_ATTR, NULL);
-    if (same_key && !takes_over) {
-        p->marker_hides |= under_marker && !e->is_marker;
+    if (same_key) {
         return add_item(p, item, err);
     }
     rc = end_key(p, err);
     p->newest = item;
-    p->marker_hides = false;
     return rc;
 }
 
@@ -139,7 +125,6 @@ static int resolve(struct pass *p, struct err *err)
     CHECK(p->count == 0);
     CHECK(p->newest.key.p == NULL);
     p->flags |= ERASE_BEGINS;
-    p->left_marker = false;
     rc = erase_walk(&(struct erase_walk){.store = p->store,
                                          .erase = p->erase,
                                          .stopping = pass_stops,
@@ -190,7 +175,6 @@ static int erase_freed(struct pass *p, struct err *err)
     uint64_t before;
     int rc = 0;
 
-    CHECK((p->flags & ERASE_KEEPS_LEDGER) != 0);
     do {
         before = p->proposed;
         for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
@@ -289,7 +273,7 @@ static int note_if_unlinked(const struct pass *p, struct err *err)
     return rc;
 }
 
-static int pass_with_ledger(struct pass *p, struct err *err)
+static int run_pass(struct pass *p, struct err *err)
 {
     const struct meta_erase *e = p->erase;
     bool blocked = e->state == META_ERASE_BLOCKED;
@@ -317,26 +301,6 @@ static int pass_with_ledger(struct pass *p, struct err *err)
     return rc == 0 ? note_if_unlinked(p, err) : rc;
 }
 
-/* While a server of format 10 is left, each pass resolves the selector again.
- * A second walk finds what is still below a marker that the first has left. If
- * nothing is kept then, that marker goes in the next pass. */
-static int pass_without_ledger(struct pass *p, struct err *err)
-{
-    struct meta_erase now = {.id = 0};
-    bool ends;
-    int rc = resolve(p, err);
-
-    if (rc == 0 && p->left_marker) {
-        rc = resolve(p, err);
-    }
-    if (rc == 0 && p->left_marker) {
-        rc = meta_erase_get(p->store->meta, p->erase->id, &now, err);
-    }
-    ends = rc == 0 && (!p->left_marker || now.held + now.retained > 0);
-    meta_erase_free(&now);
-    return ends ? propose(p, ERASE_ENDS, err) : rc;
-}
-
 int erase_pass(struct store *store, struct job *job, struct metric *selected,
                const struct meta_erase *erase, struct err *err)
 {
@@ -348,25 +312,16 @@ int erase_pass(struct store *store, struct job *job, struct metric *selected,
     p->job = job;
     p->selected = selected;
     p->erase = erase;
-    p->flags = erase_pass_flags(store->meta, erase);
-    rc = (p->flags & ERASE_KEEPS_LEDGER) != 0 ? pass_with_ledger(p, err)
-                                              : pass_without_ledger(p, err);
+    p->flags = erase_pass_flags(erase);
+    rc = run_pass(p, err);
     drop_items(p);
     free((char *)p->newest.key.p);
     free(p);
     return rc;
 }
 
-unsigned erase_pass_flags(struct meta *m, const struct meta_erase *erase)
+unsigned erase_pass_flags(const struct meta_erase *erase)
 {
-    unsigned flags = ERASE_SEES_COPIES;
-
-    if (meta_keeps_ledger(m)) {
-        flags |=
-            ERASE_KEEPS_LEDGER | (erase_reveals(erase) ? ERASE_REVEALS : 0);
-    }
-    if (meta_format(m) >= META_FORMAT_COPIES) {
-        flags |= ERASE_RECORDS_COPIES;
-    }
-    return flags;
+    return ERASE_SEES_COPIES | ERASE_KEEPS_LEDGER | ERASE_RECORDS_COPIES |
+           (erase_reveals(erase) ? ERASE_REVEALS : 0);
 }

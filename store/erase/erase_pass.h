@@ -12,7 +12,6 @@
 
 struct err;
 struct job;
-struct meta;
 struct meta_erase;
 struct metric;
 struct store;
@@ -21,7 +20,7 @@ struct store;
  * the next pass goes on. Returns ERR_BUSY if the @job must stop. */
 int erase_pass(struct store *store, struct job *job, struct metric *selected,
                const struct meta_erase *erase, struct err *err);
-/* Returns the flags that each ERASE_SOME of @erase has in this cluster. */
-unsigned erase_pass_flags(struct meta *m, const struct meta_erase *erase);
+/* Returns the flags that each ERASE_SOME of @erase has. */
+unsigned erase_pass_flags(const struct meta_erase *erase);
 
 #endif

@@ -94,15 +94,11 @@ static bool is_due(struct eraser *e, const struct meta_erase *erase,
 {
     bool running = erase->state == META_ERASE_RUNNING;
     bool ran_out = erase->until_ms != 0 && erase->until_ms <= cluster_ms;
-    /* Without the ledger, each look is a walk through the bucket. */
-    bool may_be_lifted =
-        again && (erase->held > 0 || meta_keeps_ledger(e->store->meta));
 
     if (running && erase->selector != META_ERASE_POLICY) {
         return true;
     }
-    return (running || ran_out || may_be_lifted) &&
-           store_may_delete(e->store, NULL) &&
+    return (running || ran_out || again) && store_may_delete(e->store, NULL) &&
            (erase->selector != META_ERASE_POLICY ||
             may_expire(e, erase->bucket));
 }
@@ -245,7 +241,7 @@ int eraser_ask_ended(struct store *store, const char *bucket, struct err *err)
     if (rc != 0 || asked) {
         return rc;
     }
-    meta_erase_request(store->meta, &e, clock_real_ms(), &command);
+    COMMAND(&command, ERASE_REQUEST, .erase = e, .time_ms = clock_real_ms());
     rc = propose_and_free(store->meta, &command, err);
     eraser_wake(store->eraser);
     return rc;

@@ -211,15 +211,14 @@ static uint64_t follow(struct purge *p, const struct meta_purge *now)
                                                             : LOOK_MS;
 }
 
-/* Reads the state of the purge. From the first time that all servers can purge,
+/* Reads the state of the purge. From the first time that this has run,
  * erasures wait for it. Free @out in any case. */
 static bool look(struct purge *p, struct meta_purge *out)
 {
     struct meta *meta = p->work.store->meta;
 
     *out = (struct meta_purge){.since = 0};
-    return meta_format(meta) >= format_of_command(COMMAND_PURGE_ASK) &&
-           meta_purge_get(meta, out, NULL) == 0 &&
+    return meta_purge_get(meta, out, NULL) == 0 &&
            (out->since != 0 || ask(p, META_PURGE_NONE, 0));
 }
 

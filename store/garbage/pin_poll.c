@@ -94,9 +94,6 @@ static enum pin_answer merge_answer(const struct topic_answer *a, size_t count,
 {
     enum pin_answer answer = PIN_ANSWER_NONE;
 
-    if (a->status == ERR_UNSUPPORTED) {
-        return PIN_ANSWER_NONE;
-    }
     if (a->status != 0 || a->bytes.len < count) {
         return PIN_ANSWER_SILENT;
     }

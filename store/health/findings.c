@@ -334,8 +334,6 @@ static void judge_server(const struct measured_server *s,
             judge_frontend(s, f);
             judge_upkeep(s, f);
             break;
-        case RECORD_OLDER:
-            break; /* a rolling upgrade waits for a healthy store */
         case RECORD_AWAITED:
             add(f, &server_awaited, s->id, "waiting for %s to answer", s->name);
             break;
@@ -416,7 +414,7 @@ static void judge_drive(const struct measured *m,
         case CONDITION_UNREACHABLE:
         case CONDITION_AWAITED:
             /* Otherwise the server's finding stands for all its drives. */
-            if (s->state == RECORD_FRESH || s->state == RECORD_OLDER) {
+            if (s->state == RECORD_FRESH) {
                 add(f, &drive_unreachable, d->server,
                     "drive %u has not answered", d->stats.drive);
             }
@@ -592,8 +590,7 @@ static bool any_server_serves(const struct measured *m,
 {
     for (size_t i = 0; i < m->server_count; i++) {
         const struct measured_server *s = &m->servers[i];
-        bool answers = s->state == RECORD_FRESH || s->state == RECORD_OLDER;
-        if (answers && !fails_requests(f, s->id)) {
+        if (s->state == RECORD_FRESH && !fails_requests(f, s->id)) {
             return true;
         }
     }

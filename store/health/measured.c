@@ -185,9 +185,6 @@ static enum record_state take_record(struct cluster *c,
     if (a->status == 0 && record_decode(a->bytes.data, a->bytes.len, out)) {
         return RECORD_FRESH;
     }
-    if (a->status == ERR_UNSUPPORTED) {
-        return RECORD_OLDER;
-    }
     if (cluster_awaits(c, a->server)) {
         return RECORD_AWAITED;
     }

@@ -16,7 +16,6 @@ struct store;
 
 enum record_state {
     RECORD_FRESH,
-    RECORD_OLDER,   /* the server's release sends only drives and alarms */
     RECORD_AWAITED, /* it is too early to count the server as down */
     RECORD_STALE,   /* the server sends heartbeats, but no record */
     RECORD_SILENT,  /* its heartbeats have stopped */

@@ -39,9 +39,6 @@ static uint64_t interval_of(const struct measured *m)
 static const char *obstacle_of(const struct proof_state *p,
                                uint64_t interval_ms)
 {
-    if (p->awaits_upgrade) {
-        return "Proofs begin once all servers are upgraded.";
-    }
     if (p->has_misses) {
         return "Some chunks had a shard that was out of reach, missing or "
                "wrong, and are still to be proved.";

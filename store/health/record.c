@@ -32,7 +32,7 @@
     X(targets_failing)          \
     X(events_lost)
 
-/* These follow the text. A record of release 0.5.0 ends before them. */
+/* These follow the text. */
 #define LATER_NUMBERS(X)                            \
     X(data_folder.stalled_ms)                       \
     X(hung_drives)                                  \
@@ -91,21 +91,14 @@ bool record_decode(const void *p, size_t len, struct server_record *out)
     FLAGS(GET_FLAG)
     NUMBERS(GET_NUMBER)
     valid = get_reason(&in, &r.data_folder.why);
-    if (valid && in.left > 0) {
-        r.service.fitness = get_u8(&in);
-        LATER_NUMBERS(GET_NUMBER)
-        valid = get_reason(&in, &r.frontend.certificate.refusal) &&
-                get_reason(&in, &r.frontend.directory_outage);
-    }
-    if (valid && in.left > 0) { /* a record of release 0.6.0 ends here */
-        r.root_keys_mark = get_u64(&in);
-        valid = get_reason(&in, &r.paused_jobs);
-    }
-    if (valid && in.left > 0) { /* a record of release 0.7.0 ends here */
-        valid = get_reason(&in, &r.late_jobs);
-    }
-    valid = valid && wire_ok(&in) && r.service.phase < PHASES &&
-            r.key_source < KEY_SOURCES;
+    r.service.fitness = get_u8(&in);
+    LATER_NUMBERS(GET_NUMBER)
+    valid = valid && get_reason(&in, &r.frontend.certificate.refusal) &&
+            get_reason(&in, &r.frontend.directory_outage);
+    r.root_keys_mark = get_u64(&in);
+    valid = valid && get_reason(&in, &r.paused_jobs) &&
+            get_reason(&in, &r.late_jobs) && wire_ok(&in) &&
+            r.service.phase < PHASES && r.key_source < KEY_SOURCES;
     if (valid) {
         *out = r;
     }

@@ -141,7 +141,6 @@ static int conclude(const struct job_kind *kind, unsigned partitions,
                     const struct topic_answers *all, bool *done,
                     struct err *err)
 {
-    const struct topic_answer *older = NULL;
     bool pending = false;
     bool is_led[META_PARTITIONS_MAX] = {false};
     unsigned led = 0;
@@ -149,9 +148,6 @@ static int conclude(const struct job_kind *kind, unsigned partitions,
     for (size_t i = 0; i < all->count; i++) {
         const struct topic_answer *a = &all->items[i];
         struct part part = decode(&a->bytes);
-        if (a->status == ERR_UNSUPPORTED) {
-            older = a;
-        }
         if (a->status != 0) {
             continue;
         }
@@ -167,12 +163,6 @@ static int conclude(const struct job_kind *kind, unsigned partitions,
     if (led == partitions) {
         *done = !pending;
         return 0;
-    }
-    if (older != NULL) {
-        return err_set(err, ERR_PRECONDITION,
-                       "the leader has not taken the request, and server %u "
-                       "runs an older release; finish the upgrade first",
-                       older->server);
     }
     return err_set(err, ERR_UNAVAILABLE,
                    "%s needs the leader, which has not answered", kind->name);

@@ -119,9 +119,8 @@ int walk_place_save(const struct walk_site *site, struct walk_place *p,
     struct buf state = {0};
     int rc;
 
-    if (!meta_place_is_supported(site->part) ||
-        (!p->has_ended && p->stored_ms != 0 &&
-         now_ms < p->stored_ms + SAVE_EVERY_MS)) {
+    if (!p->has_ended && p->stored_ms != 0 &&
+        now_ms < p->stored_ms + SAVE_EVERY_MS) {
         return 0;
     }
     encode(p, &state);

@@ -2,7 +2,6 @@
  *
  * The catalogue keeps the place (meta/tables/objects/command_place.h), so that
  * any leader can go on from it. It may give back an earlier key than was saved.
- * Until all servers are upgraded, the place is only in the leader's memory.
  *
  * The stored state has these bytes:
  *

@@ -14,8 +14,6 @@
 #include "store/mirror/mirror_private.h"
 #include "store/store.h"
 
-#define FORMAT_THRESHOLD 10 /* older programs always ask for K shares */
-
 /* ---- shares ---- */
 
 static uint64_t drives_with_shares(const struct mirror *m)
@@ -90,10 +88,9 @@ static bool keep_shares(struct mirror *m, struct mirror_target *t)
     if (meta_shares_round(m->store->meta, &round, &drives, NULL) != 0) {
         return false;
     }
-    drives = meta_format(m->store->meta) < FORMAT_THRESHOLD ? UINT_MAX
-             : drives > 0
-                 ? drives
-                 : (unsigned)m->drive_count - __builtin_popcountll(m->removed);
+    if (drives == 0) {
+        drives = (unsigned)m->drive_count - __builtin_popcountll(m->removed);
+    }
     root_key_mark(t->root, t->head.name.mark);
     t->head.k = m->threshold = plan_threshold(m->store->policy, drives);
     t->head.name.sequence = plan_round(m->store->policy, round, t->head.k);

@@ -68,8 +68,7 @@ bool bundle_wanted(const struct store *store, uint64_t bytes)
 {
     uint64_t max = store->options != NULL ? store->options->bundle_bytes : 0;
 
-    return bytes >= BUNDLE_BODY_MIN && bytes <= max &&
-           meta_format(store->meta) >= format_of_command(COMMAND_BUNDLE_MOVE);
+    return bytes >= BUNDLE_BODY_MIN && bytes <= max;
 }
 
 /* ---- writing ---- */

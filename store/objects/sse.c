@@ -11,22 +11,17 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "base/wire.h"
-#include "cluster/cluster.h"
 #include "crypto/base64.h"
 #include "crypto/digest.h"
 #include "crypto/prim.h"
 #include "meta/meta.h"
 #include "meta/tables/objects/meta_attrs.h"
-#include "meta/tables/registry/meta_cluster.h"
 #include "policy/store_policy.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"
 
-/* The first release that can block SSE-C. It has the format of the release
- * before it, so only the version tells them apart. */
-#define BLOCKS_SINCE "0.5.0"
 #define SSE "x-amz-server-side-encryption"
 #define KEY_ID SSE "-aws-kms-key-id"
 #define BUCKET_KEY SSE "-bucket-key-enabled"
@@ -610,45 +605,6 @@ int sse_c_is_blocked(struct store *store, const char *bucket, bool wait,
     *blocks = b->encryption.blocks_sse_c;
     access_bucket_free(b);
     return 0;
-}
-
-static int check_server(struct cluster *c, uint32_t server, struct err *err)
-{
-    char version[CLUSTER_VERSION_MAX + 1];
-
-    cluster_version(c, server, version);
-    if (version[0] == '\0') {
-        return err_set(
-            err, ERR_UNAVAILABLE,
-            "server %u has not answered yet, and may be too old to block SSE-C",
-            server);
-    }
-    if (strverscmp(version, BLOCKS_SINCE) < 0) {
-        return err_set(
-            err, ERR_UNSUPPORTED,
-            "server %u cannot block SSE-C; upgrade all servers first", server);
-    }
-    return 0;
-}
-
-int sse_c_check_servers(struct store *store, struct err *err)
-{
-    struct meta_registry r = {0};
-    int rc;
-
-    if (store->cluster == NULL) {
-        return 0;
-    }
-    rc = meta_registry_get(store->meta, &r, err);
-    /* A server that is known to be too old is the more useful answer. */
-    for (size_t i = 0; i < r.server_count && rc != ERR_UNSUPPORTED; i++) {
-        if (r.servers[i].state != META_SERVER_REMOVED) {
-            int one = check_server(store->cluster, r.servers[i].id, err);
-            rc = one != 0 ? one : rc;
-        }
-    }
-    meta_registry_free(&r);
-    return rc;
 }
 
 bool sse_part_check(const char *check, enum digest_kind *kind,

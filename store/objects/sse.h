@@ -101,11 +101,6 @@ bool sse_is_required(struct store *store, const char *bucket, const char *key);
 int sse_c_is_blocked(struct store *store, const char *bucket, bool wait,
                      bool *blocks, struct err *err);
 
-/* Returns 0 if every server of this cluster enforces such a block. Otherwise it
- * names a server that is too old (ERR_UNSUPPORTED), or whose version is not
- * known (ERR_UNAVAILABLE). */
-int sse_c_check_servers(struct store *store, struct err *err);
-
 /* Counts the versions and uploads whose data key a master key has wrapped. The
  * call reads the whole catalogue. */
 int sse_count_wrapped(struct store *store, uint64_t *count, struct err *err);

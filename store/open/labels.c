@@ -71,11 +71,6 @@ int labels_set(struct store *store, const uint16_t *ids, size_t count,
     struct warned w = {set_labels, &labelling, warning};
 
     warning[0] = '\0';
-    if (meta_format(store->meta) < LABELS_FORMAT) {
-        return err_set(
-            err, ERR_PRECONDITION,
-            "drive labels are unavailable until all servers are upgraded");
-    }
     return layout_edit(store, edit_and_warn, &w, false, err);
 }
 

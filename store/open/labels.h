@@ -16,9 +16,6 @@
 struct err;
 struct store;
 
-/* Labels can be used only if all servers support at least this format number
- * (meta/format.h). */
-#define LABELS_FORMAT 8
 #define LABELS_WARNING_MAX 256
 
 /* Atomically sets the label of each of the @count drives in @ids to @label. An

@@ -64,19 +64,13 @@ struct backups {
 
 /* ---- the newest backup ---- */
 
-static bool can_record(struct store *store)
-{
-    return meta_format(store->meta) >= format_of_command(COMMAND_BACKUP_MADE);
-}
-
 /* An upgraded store's backup may be as old as chunks were kept for it. */
 static void begin_record(struct backups *b)
 {
     struct store *store = b->work.store;
     uint64_t now = clock_real_ms();
 
-    b->begun = b->begun || (can_record(store) &&
-                            meta_last_backup_begin(
+    b->begun = b->begun || (meta_last_backup_begin(
                                 store->meta,
                                 now > BUNDLE_KEEP_MS ? now - BUNDLE_KEEP_MS : 1,
                                 NULL) == 0 &&
@@ -116,8 +110,7 @@ static void judge_backup(struct store *store)
 int backups_record(struct store *store, const struct meta_backup_mark *mark,
                    struct err *err)
 {
-    int rc =
-        can_record(store) ? meta_last_backup_set(store->meta, mark, err) : 0;
+    int rc = meta_last_backup_set(store->meta, mark, err);
 
     judge_backup(store);
     return rc;

@@ -196,7 +196,7 @@ static int merge(struct store *store, const struct site_items *lost,
             site_copy(&lost->list[i], &m.news);
         }
     }
-    if (rc == 0 && meta_format(store->meta) >= META_FORMAT_REVOCATIONS) {
+    if (rc == 0) {
         rc = meta_site_merge_facts(store->meta, &m.news, err);
     }
     site_items_free(&m.present);

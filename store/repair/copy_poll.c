@@ -175,7 +175,6 @@ struct copy_poll_result copy_poll_slice(struct copy_poll *p,
     struct copy_poll_result result = {.verdict = COPY_UNSURE};
 
     CHECK(cursor->len > 0);
-    CHECK(meta_format(p->store->meta) >= META_FORMAT_COMPARE);
     for (int i = 0; i < ATTEMPTS_MAX; i++) {
         if (attempt(p, cursor, i > 0, &result)) {
             break;

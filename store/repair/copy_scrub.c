@@ -256,7 +256,7 @@ static void resume(struct copy_scrub *c, struct pass *p)
 {
     struct meta *meta = c->store->meta;
 
-    if (!waits(p) || meta_format(meta) < META_FORMAT_COMPARE) {
+    if (!waits(p)) {
         return;
     }
     if (is_only_copy(meta)) {

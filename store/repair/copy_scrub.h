@@ -13,8 +13,6 @@
  *                and takes that if it passes the checks of `godwit verify`.
  *                Otherwise the pass waits at this slice.
  *
- * A pass also waits until all servers have the format META_FORMAT_COMPARE.
- *
  * Threads: the job's; calls block.
  */
 #ifndef GODWIT_STORE_COPY_SCRUB_H

@@ -72,8 +72,7 @@ static bool is_global_parity_checked(struct meta *m)
 
 struct proof_state proof_state_look(struct meta *m, const struct map_list *maps)
 {
-    struct proof_state all = {.awaits_upgrade = !meta_proof_is_supported(m),
-                              .proved_ms = UINT64_MAX};
+    struct proof_state all = {.proved_ms = UINT64_MAX};
 
     for (unsigned i = 0; i < meta_partitions(m); i++) {
         const struct proof_pass pass = look_at(m, i, PROOF_OF_SHARDS);

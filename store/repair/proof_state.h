@@ -17,7 +17,6 @@ struct meta;
 struct proof_pass;
 
 struct proof_state {
-    bool awaits_upgrade; /* not all servers can take part */
     /* Every chunk that existed at this time has been proved since. It is 0 if
      * no pass has shown that. */
     uint64_t proved_ms;

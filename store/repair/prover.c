@@ -6,7 +6,7 @@
  * - Once per --scrub-interval it proves all shards. The steps of all partitions
  *   together are spread over the interval.
  * - Once after the upgrade to 0.8.0, and after each restore, it looks for
- * global parity of zeros. This comes first, and takes no rests.
+ *   global parity of zeros. This comes first, and takes no rests.
  *
  * A round takes one step, and all state is in the catalogue, so any leader can
  * take the next. A round that an operator has asked for makes whole passes.
@@ -43,8 +43,7 @@
 struct prover {
     struct store *store;
     struct job *job;
-    /* When this server first saw that all servers are upgraded, or 0. */
-    uint64_t upgraded_ms;
+    uint64_t begun_ms; /* when the job began in this process */
     bool is_parity_checked;
     unsigned turn; /* the partition that is looked at first */
     int last_error;
@@ -92,8 +91,8 @@ static int has_bucket(struct meta *m, bool *found, struct err *err)
     return 0;
 }
 
-/* All servers are upgraded, so whatever is written from now on is right. A
- * store without a bucket, or without such a code, has written nothing wrong. */
+/* Whatever is written from now on is right. A store without a bucket, or
+ * without such a code, has written nothing wrong. */
 static int rule_out_zero_parity(struct prover *p, struct err *err)
 {
     struct meta *m = p->store->meta;
@@ -102,7 +101,6 @@ static int rule_out_zero_parity(struct prover *p, struct err *err)
     bool may_be_affected = true;
     int rc = proof_state_load(m, 0, PROOF_OF_GLOBAL_PARITY, true, &first, err);
 
-    CHECK(meta_proof_is_supported(m));
     if (rc == 0 && !first.is_unaffected) {
         rc = has_bucket(m, &may_be_affected, err);
     }
@@ -129,9 +127,9 @@ static int rule_out_zero_parity(struct prover *p, struct err *err)
  */
 static uint64_t arrival_left_ms(const struct prover *p)
 {
-    uint64_t waited_ms = clock_mono_ms() - p->upgraded_ms;
+    uint64_t waited_ms = clock_mono_ms() - p->begun_ms;
 
-    CHECK(p->upgraded_ms != 0);
+    CHECK(p->begun_ms != 0);
     if (p->store->cluster == NULL) {
         return 0;
     }
@@ -345,9 +343,6 @@ static uint64_t prover_round(void *state)
     struct err err = {{0}};
     int rc = 0;
 
-    if (p->upgraded_ms == 0) {
-        p->upgraded_ms = clock_mono_ms();
-    }
     if (!p->is_parity_checked) {
         rc = check_global_parity(p, passes, &rest_ms, &err);
     }
@@ -362,29 +357,20 @@ static uint64_t prover_round(void *state)
     return rc != 0 || is_requested ? AGAIN_MS : rest_ms;
 }
 
-/* Older servers can neither examine a shard nor apply the job's command. */
-static bool prover_may_run(void *store)
-{
-    return meta_proof_is_supported(((struct store *)store)->meta);
-}
-
 /* A new store must be known as unaffected before it takes its first request.
  * After a failure, a round tries again. */
 static void prover_begin(void *state)
 {
     struct prover *p = state;
 
-    if (prover_may_run(p->store)) {
-        p->upgraded_ms = clock_mono_ms();
-        rule_out_zero_parity(p, &(struct err){{0}});
-    }
+    p->begun_ms = clock_mono_ms();
+    rule_out_zero_parity(p, &(struct err){{0}});
 }
 
 const struct job_kind prover_job = {
     JOB_NAME("prover"),
     .purpose = "proves that the shards of each chunk agree, and repairs them",
     .place = JOB_LEADER,
-    .may_run = prover_may_run,
     JOB_STATE(struct prover),
     .begin = prover_begin,
     .round = prover_round,

@@ -90,8 +90,7 @@ static int propose(struct bundle_writer *w, const struct manifest *m,
     COMMAND(&command, BUNDLE_REWRITE, .content = command_content(content),
             .bodies = COMMAND_LIST(w->bodies, w->fill.count),
             .time_ms = clock_real_ms());
-    if (!object_index_put(store->objects, m, &command, w->work->full) ||
-        meta_format(store->meta) < format_of_command(COMMAND_BUNDLE_REWRITE)) {
+    if (!object_index_put(store->objects, m, &command, w->work->full)) {
         buf_clear(&command);
         COMMAND(&command, BUNDLE_MOVE, .content = command_content(content),
                 .bodies = COMMAND_LIST(w->bodies, w->fill.count),

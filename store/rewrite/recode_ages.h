@@ -3,7 +3,6 @@
  * Only a walk finds the objects that have reached an age, so the walk itself is
  * what can be late. The first partition keeps the time at which the last whole
  * one ended, or else at which the first began, as the place WALK_RECODE_AGED.
- * Until all servers are upgraded, nothing is kept, and no walk is due.
  *
  * Threads: any that may wait for the catalogue.
  */

@@ -232,11 +232,6 @@ struct secrets {
     uint64_t revision, counted_ms; /* of the census */
 };
 
-static bool is_upgraded(const struct store *store)
-{
-    return meta_format(store->meta) >= META_FORMAT_SECRETS;
-}
-
 /* Returns true if this server is to encrypt now. */
 static bool begin(struct secrets *s)
 {
@@ -244,8 +239,7 @@ static bool begin(struct secrets *s)
     struct meta_secrets state = {.begun = s->begun};
     const struct buf none = {0};
 
-    if (!store_leads(store) || !is_upgraded(store) ||
-        !master_keys_is_readable(store, MASTER_S3, 0) ||
+    if (!store_leads(store) || !master_keys_is_readable(store, MASTER_S3, 0) ||
         (!s->begun && meta_secrets_get(store->meta, true, &state, NULL) != 0)) {
         return false;
     }
@@ -268,8 +262,7 @@ static void judge(struct store *store, const struct secrets_census *c)
     } else {
         alarm_clear(&unreadable_alarm, 0);
     }
-    if (c->plaintext > 0 && own.is_needed && !own.has_current &&
-        is_upgraded(store)) {
+    if (c->plaintext > 0 && own.is_needed && !own.has_current) {
         alarm_raise(&plaintext_alarm, 0, "Secrets in plaintext: %llu.",
                     (unsigned long long)c->plaintext);
     } else {

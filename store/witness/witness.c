@@ -191,7 +191,7 @@ static int note_undone_restore(struct witness *w, const struct marks *marks,
     struct meta *m = w->store->meta;
     uint64_t era = marks_undone_era(marks, w->now, meta_partitions(m));
 
-    if (era == 0 || meta_format(m) < META_FORMAT_UNDONE) {
+    if (era == 0) {
         return 0;
     }
     return PROPOSE(m, err, UNDONE_ADD, .era = era, .time_ms = clock_real_ms());
@@ -264,11 +264,11 @@ static void show(struct witness *w)
 
 /* ---- all of it ---- */
 
-/* Until this succeeds, as during an upgrade or on a full disk, the drives get
+/* Until this succeeds, as on a full disk, the drives get
  * no marks and keep their orphans. */
 static void begin_timeline(struct witness *w)
 {
-    if (!w->begun && meta_format(w->store->meta) >= META_FORMAT_DOUBTS) {
+    if (!w->begun) {
         w->begun = meta_timeline_begin(w->store->meta, NULL) == 0;
     }
 }

@@ -155,7 +155,6 @@ struct sim_member {
     uint64_t slow_until;  /* its disk */
     uint64_t hangs_until; /* its disk finishes no write */
     bool lacks_space;     /* but its writes still succeed */
-    bool old; /* of release 0.2: it knows no notes, and never goes back */
     bool was_only_voter;
 
     /* sim_forget.c */
@@ -248,7 +247,7 @@ struct sim_knobs {
     unsigned voters, servers; /* the rest joins */
     bool real_state, fifo, members_change;
     bool crash, torn, partition, one_way, pause, slow, full, hand_over;
-    bool forget, mixed, diverge;
+    bool forget, diverge;
     uint64_t loss_ppm, again_ppm, delay_min, delay_max, long_ppm;
     uint64_t write_min, write_max;
     uint64_t fault_every, client_every, change_every;

@@ -636,7 +636,6 @@ void sim_core_start(struct sim_member *m)
     if (m->state.applied < m->disk.witnessed) {
         saved.witnessed = m->disk.witnessed;
     }
-    o.broken |= (uint64_t)m->old << RAFT_RULE_GO_BACK;
     m->core = mem_alloc(sizeof *m->core);
     list_init(&m->core->writer);
     list_init(&m->core->keeper);

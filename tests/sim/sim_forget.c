@@ -93,7 +93,7 @@ void sim_forget_fault(struct sim_member *m)
         lost += other != m && other->lost_at != 0;
     }
     /* Mostly few enough are lost for the others to go on. */
-    if (m->old || m->was_only_voter || m->unaware ||
+    if (m->was_only_voter || m->unaware ||
         (lost >= (s->knobs.voters == 5 ? 2 : 1) && sim_draw(s, 20) > 0)) {
         return;
     }
@@ -267,7 +267,7 @@ static bool lacks_majority(struct sim *s, const struct sim_view *v)
             lost += m->has_lost && (m->lost_at != 0 || m->disk.vote.forgot);
         }
     }
-    if (voters == 2 && s->knobs.servers == 2 && !s->knobs.mixed) {
+    if (voters == 2 && s->knobs.servers == 2) {
         return lost == 2; /* F4 */
     }
     return lost > 0 && 2 * lost >= voters;

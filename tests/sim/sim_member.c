@@ -31,7 +31,6 @@ void sim_member_init(struct sim *s, struct sim_member *m, unsigned id)
     m->address[0] = (char)('0' + id);
     m->rate_ppm = sim_between(s, 900000, 1100000);
     m->offset_us = sim_draw(s, 1000 * SIM_SECOND);
-    m->old = s->knobs.mixed && sim_draw(s, 2) == 0;
     m->was_only_voter = s->knobs.voters == 1 && id == 1;
     sim_state_init(&m->disk.state, s->knobs.real_state);
     sim_state_init(&m->state, s->knobs.real_state);

@@ -27,7 +27,7 @@ static void send_once(struct sim_member *m, unsigned to, const void *bytes,
     e->from = m->id;
     e->bytes = mem_dup(bytes, len + note_len);
     e->len = len;
-    e->note_len = m->old || s->members[to].old ? 0 : note_len;
+    e->note_len = note_len;
 }
 
 void sim_net_send(struct sim_member *m, unsigned to, const void *bytes,

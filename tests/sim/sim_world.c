@@ -437,9 +437,8 @@ static void draw_knobs(struct sim *s)
     k->servers = k->voters + (unsigned)joining;
     /* Copies of the real catalogue would only take time. */
     k->forget = !k->real_state && sim_draw(s, 2) == 0;
-    k->mixed = !k->members_change && sim_draw(s, 5) == 0;
-    k->diverge = !k->real_state && !k->members_change && !k->mixed &&
-                 k->voters > 2 && sim_draw(s, 8) == 0;
+    k->diverge = !k->real_state && !k->members_change && k->voters > 2 &&
+                 sim_draw(s, 8) == 0;
     k->fifo = sim_draw(s, 2) == 0;
     k->crash = sim_draw(s, 4) > 0;
     k->torn = sim_draw(s, 2) == 0;
@@ -621,9 +620,8 @@ static void end_well(struct sim *s)
         sim_fail(s, "nothing was acknowledged for %.1f s, without a fault",
                  (double)(end - s->last_acked_at) / 1e6);
     }
-    if (!s->failed && k->voters >= 3 && !k->members_change && !k->mixed &&
-        !k->diverge && !k->real_state && s->options.broken == 0 &&
-        sim_draw(s, 2) == 0) {
+    if (!s->failed && k->voters >= 3 && !k->members_change && !k->diverge &&
+        !k->real_state && s->options.broken == 0 && sim_draw(s, 2) == 0) {
         sim_stall(s);
         end = s->now;
     }

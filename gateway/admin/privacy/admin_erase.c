@@ -574,8 +574,8 @@ int admin_erase(struct request *r, struct err *err)
             bytes_of(e.bucket), e.selector,        bytes_of(e.key),
             e.version,          bytes_of(e.field), bytes_of(e.value),
             bytes_of(e.reason), bytes_of(e.by)};
-        meta_erase_request(r->store->meta, &asked, store_date_ms(r->store),
-                           &r->command);
+        COMMAND(&r->command, ERASE_REQUEST, .erase = asked,
+                .time_ms = store_date_ms(r->store));
         rc = request_propose_wait(r, &r->proposal, err);
     }
     if (rc == ERR_LIMIT) {

@@ -60,7 +60,6 @@ static void put_record(struct json_writer *w, const struct server_record *r)
 void admin_records_json(const struct measured *m, struct json_writer *w)
 {
     static const char *const states[] = {[RECORD_FRESH] = "fresh",
-                                         [RECORD_OLDER] = "older-release",
                                          [RECORD_AWAITED] = "awaited",
                                          [RECORD_STALE] = "stale",
                                          [RECORD_SILENT] = "silent"};

@@ -216,25 +216,6 @@ static bool task_fits(struct request *r, enum task_kind kind, struct buf *value)
            (s3_task_allowed(r, kind, value) && s3_task_sign(r, value, false));
 }
 
-/* A block is accepted only if every server enforces it. Returns false if an
- * error reply was sent. */
-static bool encryption_fits(struct request *r, const struct buf *value)
-{
-    struct s3_encryption e;
-    struct err err = {{0}};
-    int rc;
-
-    s3_encryption_read(value->data, value->len, &e);
-    rc = e.blocks_sse_c ? sse_c_check_servers(r->store, &err) : 0;
-    if (rc != 0) {
-        return reply_refuse(
-            r,
-            rc == ERR_UNSUPPORTED ? S3_NotImplemented : S3_ServiceUnavailable,
-            "BlockedEncryptionTypes: %s", err.text);
-    }
-    return true;
-}
-
 /* Does @value fit the bucket, and what it names? False: a reply was made. */
 static bool fits(struct request *r, const struct config *c, struct buf *value)
 {
@@ -246,8 +227,6 @@ static bool fits(struct request *r, const struct config *c, struct buf *value)
             return task_fits(r, TASK_EVENTS, value);
         case META_CONFIG_LIFECYCLE:
             return s3_class_rules_fit(r, value);
-        case META_CONFIG_ENCRYPTION:
-            return encryption_fits(r, value);
         case META_CONFIG_OWNERSHIP:
             return ownership_fits(r, value);
         case META_CONFIG_REPLICATION:

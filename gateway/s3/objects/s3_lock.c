@@ -22,8 +22,8 @@
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
-#include "meta/propose_lock.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "policy/store_policy.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tree.h"
@@ -226,8 +226,7 @@ static bool name_setter(struct request *r, struct command_more *more)
     }
     shared =
         s3_replication_read(c->value, c->len, &rules) && rules.options.both;
-    more->lock_setter = lock_setter_option(
-        r->store->meta, shared ? LOCK_BY_SHARED_CLIENT : LOCK_BY_CLIENT);
+    more->lock_setter = shared ? LOCK_BY_SHARED_CLIENT : LOCK_BY_CLIENT;
     s3_replication_free(&rules);
     meta_bucket_free(&bucket);
     return true;

@@ -14,8 +14,8 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
-#include "meta/propose_lock.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
 #include "policy/store_policy.h"
 #include "store/documents/minio_replica.h"
@@ -89,7 +89,7 @@ static void name_setter(struct request *r, struct command_more *more)
     } else if (request_header(r, REPLICA_LINK_HEADER) != NULL) {
         setter = LOCK_BY_SHARED_CLIENT;
     }
-    more->lock_setter = lock_setter_option(r->store->meta, setter);
+    more->lock_setter = setter;
 }
 
 static bool take_name(struct request *r, struct command_more *more)

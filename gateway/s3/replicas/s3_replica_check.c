@@ -87,10 +87,9 @@ void s3_replica_erased(struct request *r, const struct command_more *more)
                                     .version = more->replica.name,
                                     .modified_ms = more->replica.modified_ms};
     /* The sender has hidden what must not become current. */
-    int rc = v.version != 0 && meta_keeps_ledger(r->store->meta)
-                 ? meta_ledger_erase(r->store->meta, &v, LEDGER_ELSEWHERE, true,
-                                     &err)
-                 : mark(r, more, MARK_ERASED, &err);
+    int rc = v.version != 0 ? meta_ledger_erase(r->store->meta, &v,
+                                                LEDGER_ELSEWHERE, true, &err)
+                            : mark(r, more, MARK_ERASED, &err);
 
     if (rc != 0) {
         buf_clear(&r->reply_body);

@@ -11,8 +11,8 @@
 #include "gateway/s3/replicas/s3_replica.h"
 #include "gateway/s3/s3_more.h"
 #include "meta/db/stored_lock.h"
-#include "meta/propose_lock.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/documents/minio_replica.h"
@@ -174,8 +174,7 @@ static uint8_t lock_setter_of(struct request *r)
         bucket.config[META_CONFIG_REPLICATION].len > 0;
 
     meta_bucket_free(&bucket);
-    return lock_setter_option(r->store->meta,
-                              linked ? LOCK_BY_SHARED_CLIENT : LOCK_BY_STORE);
+    return linked ? LOCK_BY_SHARED_CLIENT : LOCK_BY_STORE;
 }
 
 /* Sets only what differs, or a change would go back and forth between two

@@ -352,7 +352,7 @@ static int name_it(struct request *r, struct edge_whole *w,
     /* A limit must not count the parts and the object together. */
     command_add_more(&r->command, 0,
                      &(struct command_more){.upload = u->id});
-    version_order_add_option(&r->command, meta_format(r->store->meta));
+    version_order_add_option(&r->command);
     rc = same_target_wait(r, err);
     if (rc == 0) {
         rc = meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,

@@ -329,7 +329,7 @@ static int prepare(struct snowball *s, const struct tar_member *m,
             .etag = bytes_of(item->move.etag), .attrs = bytes_of_buf(&attrs),
             .time_ms = r->date_ms);
     s3_more_add(r, &s->more);
-    version_order_add_option(&r->command, meta_format(r->store->meta));
+    version_order_add_option(&r->command);
     item->command = r->command;
     r->command = (struct buf){0};
     buf_free(&attrs);

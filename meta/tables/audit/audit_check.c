@@ -217,7 +217,7 @@ void audit_check_verdict(const struct audit_check *c, struct buf *lines)
     X(clock_ms)
 /* clang-format on */
 
-/* Older servers always read one key. */
+/* The encoding has room for one key even if there is none. */
 static size_t saved_key_bytes(const struct audit_check *c)
 {
     return (c->key_count > 0 ? c->key_count : 1) * AUDIT_KEY;

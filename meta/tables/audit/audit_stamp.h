@@ -13,7 +13,6 @@
 
 struct command;
 
-#define AUDIT_STAMP_FORMAT 12
 /* An entry's detail has 512 bytes, of which names and digests need half. */
 #define AUDIT_WORDS_MAX 256
 

@@ -26,16 +26,3 @@ void command_config_replaces(struct buf *out, struct command_bytes read)
               digest);
     command_add_more(out, 0, &(struct command_more){.replaces = digest});
 }
-
-uint32_t command_record_format(const void *kind)
-{
-    switch (*(const enum meta_record_kind *)kind) {
-        case META_RECORD_POLICY:
-            return META_FORMAT_ACCOUNTS;
-        case META_RECORD_CHECK:
-        case META_RECORD_DESTINATIONS:
-            return META_FORMAT_MEND;
-        default:
-            return 0;
-    }
-}

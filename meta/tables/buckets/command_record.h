@@ -13,12 +13,12 @@
 
 /* Records share the table bucket_config with enum meta_config_kind. */
 enum meta_record_kind {
-    /* From format 9 on, a bucket policy can be replaced like a record. */
+    /* A bucket policy can be replaced like a record. */
     META_RECORD_POLICY = META_CONFIG_POLICY,
     META_RECORD_INVENTORY = 100, /* store/documents/s3_inventory.h */
     META_RECORD_MOVE,            /* store/documents/move_state.h */
     META_RECORD_MOVED, /* a byte of enum meta_moved, if it was ever moved in */
-    META_RECORD_CHECK, /* store/remotes/links/link_check.h; needs format 9 */
+    META_RECORD_CHECK, /* store/remotes/links/link_check.h */
     META_RECORD_DESTINATIONS, /* store/remotes/links/link_destinations.h;
                                  likewise */
     META_RECORD_END
@@ -27,8 +27,6 @@ enum meta_record_kind {
 enum meta_moved { META_MOVED = 1, META_MOVED_WITH_RULES };
 
 #define META_RECORD_DIGEST 32 /* SHA-256 */
-
-#define META_FORMAT_REPLACES 14 /* for command_more.replaces */
 
 /* Replaces a record by @value, or removes it if that is empty. @read is the
  * digest of the value that the proposer has read, which is empty if there was
@@ -46,10 +44,8 @@ static inline bool command_is_record(const void *p)
 
     return *kind == META_RECORD_POLICY || *kind >= META_RECORD_INVENTORY;
 }
-uint32_t command_record_format(const void *kind);
 FIELD_LIST(bucket_record, FIELD_BUCKET(bucket),
-           FIELD_U8(kind, 0, META_RECORD_END - 1, .valid = command_is_record,
-                    .format = command_record_format),
+           FIELD_U8(kind, 0, META_RECORD_END - 1, .valid = command_is_record),
            FIELD_ID(read, META_RECORD_DIGEST),
            FIELD_BLOB(value, 0, META_CONFIG_MAX, .role = AS_VALUE),
            FIELD_TEXT(note, 0, META_NOTE_MAX, .role = AS_NOTE),
@@ -60,8 +56,7 @@ void command_bucket_record(struct buf *out, const char *bucket,
                            const struct buf *value, const char *note,
                            uint64_t time_ms);
 
-/* Makes the BUCKET_CONFIG in @out depend on @read in the same way. It needs
- * META_FORMAT_REPLACES. */
+/* Makes the BUCKET_CONFIG in @out depend on @read in the same way. */
 void command_config_replaces(struct buf *out, struct command_bytes read);
 
 #endif

@@ -150,13 +150,6 @@ int apply_away_keep(struct step *s, const uint8_t *manifest, size_t len)
     struct meta_away a;
     int rc = decode(s, manifest, len, &a);
 
-    /* An older program could neither read these bytes nor release them. */
-    if (rc == 0) {
-        rc = meta_db_require_format(
-            s->db,
-            away_slice_is(&a) ? DB_FORMAT_AWAY_SLICES : DB_FORMAT_AWAY_TABLES,
-            s->err);
-    }
     if (rc == 0) {
         rc = count_manifest(s, &a, 1);
     }

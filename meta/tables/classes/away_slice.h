@@ -15,8 +15,6 @@
 
 #include "meta/tables/classes/command_away.h"
 
-#define DB_FORMAT_AWAY_SLICES 16   /* the first whose programs can read them */
-
 static inline bool away_slice_is(const struct meta_away *a)
 {
     return a->sealed && a->object_bytes > 0;

@@ -2,8 +2,7 @@
  *
  * The data of an object or part is *away* if it is in a remote store. Its
  * manifest then uses version 4 of the manifest encoding, and names an object in
- * the remote's bucket instead of chunks on the drives. Commands accept such
- * manifests once the cluster has reached the data format META_FORMAT_AWAY. Data
+ * the remote's bucket instead of chunks on the drives. Data
  * in a remote store has one of two forms:
  *
  *   plain    The bytes are a range of an object that somebody else stored.
@@ -58,9 +57,6 @@
 #include "meta/command/command.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/replication/command_link.h"
-
-#define META_FORMAT_AWAY 8   /* the program's format (format.h) */
-#define META_FORMAT_DAMAGE 9 /* for META_AWAY_DAMAGE */
 
 #define META_AWAY_ID 16
 #define META_AWAY_PLACE_MAX 127
@@ -203,17 +199,10 @@ static inline bool command_away_change_is_valid(const void *p)
 
     return c->ids.len % META_AWAY_ID == 0;
 }
-static inline uint32_t command_away_change_format(const void *p)
-{
-    const struct command_away_change *c = p;
-
-    return c->change == META_AWAY_DAMAGE ? META_FORMAT_DAMAGE : 0;
-}
 FIELD_LIST(away_change, FIELD_TEXT(place, 1, META_AWAY_PLACE_MAX),
            FIELD_U8(change, META_AWAY_DOOM, META_AWAY_DAMAGE),
            FIELD_BLOB(ids, META_AWAY_ID, META_AWAY_BATCH_MAX *META_AWAY_ID),
-           FIELD_WHOLE("ids", .valid = command_away_change_is_valid,
-                       .format = command_away_change_format))
+           FIELD_WHOLE("ids", .valid = command_away_change_is_valid))
 
 struct command_place_event {
     unsigned type; /* a restore or transition event (enum event_type) */

@@ -11,8 +11,6 @@
 #include "meta/apply/apply_step.h"
 #include "meta/command/values.h"
 
-#define DB_FORMAT_FETCHES 16
-
 /* How many finished requests a device or group keeps, and how many triggers. A
  * large group keeps fewer, so that they have about HISTORY_MEMBERS rows. */
 #define HISTORY_MAX 100
@@ -238,10 +236,7 @@ int apply_fetch_ask(struct step *s, const struct command_fetch_ask *c)
     if (rc == 0) {
         rc = wake_members(s, fetch);
     }
-    if (rc != 0) {
-        return rc;
-    }
-    return meta_db_require_format(s->db, DB_FORMAT_FETCHES, s->err);
+    return rc;
 }
 
 int apply_fetch_cancel(struct step *s, const struct command_fetch_cancel *c)
@@ -403,10 +398,7 @@ int apply_device_kept(struct step *s, const struct command_device_kept *c)
     while (rc == 0 && COMMAND_NEXT(&items, &progress)) {
         rc = put_progress(s, bytes_of(name), &progress);
     }
-    if (rc != 0) {
-        return rc;
-    }
-    return meta_db_require_format(s->db, DB_FORMAT_FETCHES, s->err);
+    return rc;
 }
 
 /* ---- changes of a device ---- */

@@ -11,8 +11,6 @@
 
 #include "meta/command/command.h"
 
-#define META_FORMAT_HIDES_PREFIX 14 /* for command_more.hides_prefix */
-
 /* These hold what fleet/keep_state.h allows. */
 #define META_FETCH_TEXT_MAX 128 /* a prefix, a reason, or a mark */
 #define META_FETCH_JSON_MAX (48 << 10)

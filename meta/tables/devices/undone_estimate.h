@@ -7,8 +7,6 @@
 #ifndef GODWIT_META_UNDONE_ESTIMATE_H
 #define GODWIT_META_UNDONE_ESTIMATE_H
 
-#define DB_FORMAT_UNDONE 14
-
 /* A device may have delivered all that it held at its last report, and all that
  * it took since. A reading waits up to an hour for the spool, and a clock from
  * before 2001 may have begun again. The last row stands for devices that were

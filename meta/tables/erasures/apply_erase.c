@@ -551,12 +551,7 @@ int apply_erase_share(struct step *s, const struct command_erase_share *c)
         r.state = META_ERASE_RUNNING;
         r.held = r.retained = r.until = 0;
     }
-    if (has_flag(c, ERASE_KEEPS_LEDGER)) {
-        rc = meta_db_require_format(s->db, DB_FORMAT_LEDGER, s->err);
-    }
-    if (rc == 0) {
-        rc = erase_all(s, c, &r);
-    }
+    rc = erase_all(s, c, &r);
     s->body = r.held + r.retained;
     if (rc == 0 && has_flag(c, ERASE_ENDS)) {
         rc = end_pass(s, c, &r);

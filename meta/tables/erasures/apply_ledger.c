@@ -73,7 +73,7 @@ int apply_ledger_add(struct step *s, const struct command_ledger_add *c)
 {
     struct command_list rest = c->items;
     struct command_fact fact;
-    int rc = meta_db_require_format(s->db, DB_FORMAT_LEDGER, s->err);
+    int rc = 0;
 
     while (rc == 0 && COMMAND_NEXT(&rest, &fact)) {
         rc = add_fact(s, &fact);
@@ -169,7 +169,6 @@ int apply_ledger_erase(struct step *s, const struct command_ledger_erase *c)
         return rc;
     }
     s->erases = true;
-    rc = meta_db_require_format(s->db, DB_FORMAT_LEDGER, s->err);
     for (uint32_t i = 0; rc == 0 && COMMAND_NEXT(&rest, &item); i++) {
         rc = erase_doomed(s, bucket, &item, i);
     }

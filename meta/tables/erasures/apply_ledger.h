@@ -8,9 +8,6 @@
 
 #include "meta/apply/apply_step.h"
 
-/* The first database format whose programs obey the ledger. */
-#define DB_FORMAT_LEDGER 15
-
 /* The number of the next request or interim receipt. */
 #define SQL_NEXT_ERASURE                                    \
     "(SELECT max(ifnull(max(id), 0),"                       \

@@ -95,9 +95,9 @@ int apply_receipt_waiting(struct step *s,
 int apply_receipt_result(struct step *s, const struct command_receipt_result *c)
 {
     bool waits = c->interim || c->state == META_ERASE_BLOCKED;
-    int rc = meta_db_require_format(s->db, DB_FORMAT_LEDGER, s->err);
+    int rc = 0;
 
-    if (rc == 0 && c->interim) {
+    if (c->interim) {
         rc = add_interim(s, c->request, c->version, c->created_ms);
     }
     if (rc != 0) {

@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 /* A number for ERASE_CLEAN that no server has. Its @upto says that the erasures
- * up to that index are wanted at once. Older releases only store it. */
+ * up to that index are wanted at once. */
 #define META_ERASE_HURRIED UINT32_MAX
 /* Two more of them, for objects that have moved into the zones of a residency
  * rule. The first has the log index up to which a partition's files may hold

@@ -7,8 +7,6 @@
 
 #include "meta/command/command.h"
 
-#define META_FORMAT_LEDGER 11 /* of the program: command_ledger.h */
-#define META_FORMAT_COPIES 14 /* likewise, for ERASE_RECORDS_COPIES */
 /* An interim receipt names this many of the versions that are kept. */
 #define META_ERASE_NAMED_MAX 1000
 
@@ -110,15 +108,6 @@ FIELD_LIST(erase_begin, FIELD_STRUCT(erase, erase), FIELD_TIME(time_ms))
  */
 #define ERASE_RECORDS_COPIES 32
 #define ERASE_ALL_FLAGS (2 * ERASE_RECORDS_COPIES - 1)
-static inline uint32_t command_erase_format(const void *flags)
-{
-    unsigned set = *(const unsigned *)flags;
-
-    if (set >= ERASE_RECORDS_COPIES) {
-        return META_FORMAT_COPIES;
-    }
-    return set >= ERASE_KEEPS_LEDGER ? META_FORMAT_LEDGER : 0;
-}
 static inline unsigned command_erase_flags(bool begin, bool end)
 {
     return ERASE_SEES_COPIES | (begin ? ERASE_BEGINS : 0) |
@@ -141,8 +130,8 @@ struct command_erase_some {
     struct command_list items; /* of struct command_erased */
 };
 FIELD_LIST(erase_some, FIELD_U64(request, FIELD_ANY),
-           FIELD_U8(flags, 0, ERASE_ALL_FLAGS, .format = command_erase_format),
-           FIELD_TIME(time_ms), FIELD_ITEMS(items, erased, 0, META_DELETE_MAX))
+           FIELD_U8(flags, 0, ERASE_ALL_FLAGS), FIELD_TIME(time_ms),
+           FIELD_ITEMS(items, erased, 0, META_DELETE_MAX))
 
 /* One partition's part of an ERASE_SOME that lists versions from several
  * partitions. @some has only the items of that partition. The answer's

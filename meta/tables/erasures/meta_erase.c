@@ -63,16 +63,6 @@ void meta_erase_free_all(struct meta_erase *list, size_t count)
     ROWS_FREE(list, count, drop_erase);
 }
 
-void meta_erase_request(struct meta *m, const struct command_erase *e,
-                        uint64_t time_ms, struct buf *out)
-{
-    if (meta_keeps_ledger(m)) {
-        COMMAND(out, ERASE_REQUEST, .erase = *e, .time_ms = time_ms);
-    } else {
-        COMMAND(out, ERASE_BEGIN, .erase = *e, .time_ms = time_ms);
-    }
-}
-
 /* ---- shares of other partitions ---- */
 
 static void add_share(struct meta_erase *e, const struct meta_erase *share,

@@ -121,10 +121,6 @@ void meta_erase_free_all(struct meta_erase *list, size_t count);
  * versions that counts. Both are 0 if there is none. */
 int meta_erase_interim(struct meta *m, uint64_t request, uint64_t *id,
                        uint64_t *versions, struct err *err);
-/* Appends the command that makes a request, as this cluster can apply it. */
-void meta_erase_request(struct meta *m, const struct command_erase *e,
-                        uint64_t time_ms, struct buf *out);
-
 struct meta_erased {
     char *key;
     uint64_t version, size_bytes;

@@ -11,11 +11,6 @@
 #include "meta/tables/erasures/apply_ledger.h"
 #include "meta/tables/erasures/meta_erase.h"
 
-bool meta_keeps_ledger(struct meta *m)
-{
-    return meta_format(m) >= META_FORMAT_LEDGER;
-}
-
 /* ---- facts ---- */
 
 struct ledger_id meta_identity_id(const struct meta_identity *v)

@@ -12,9 +12,6 @@ struct err;
 struct meta;
 struct meta_erase;
 
-/* Returns true if all servers keep the ledger. */
-bool meta_keeps_ledger(struct meta *m);
-
 /* A version, as far as its ids depend on it. The texts are borrowed. */
 struct meta_identity {
     const char *bucket, *key;

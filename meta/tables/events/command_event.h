@@ -9,8 +9,6 @@
 #include "meta/tables/events/event.h"
 #include "meta/tables/keys/command_secret.h"
 
-#define META_FORMAT_BROKERS 7
-
 /* Creates or changes a target for event notifications. @secret is used to sign
  * the notifications. If @secret is NULL, the target keeps its current secret.
  * @room is the size of the target's queue. Fails with ERR_LIMIT if there are
@@ -31,19 +29,12 @@ static inline bool command_target_is_valid(const void *p)
     return command_is_broker(&c->url) ||
            command_secret_fits(&c->secret, META_EVENT_SECRET_MAX);
 }
-static inline uint32_t command_target_format(const void *p)
-{
-    const struct command_event_target *c = p;
-
-    return command_is_broker(&c->url) ? META_FORMAT_BROKERS : 0;
-}
 FIELD_LIST(event_target,
            FIELD_TEXT(name, 1, META_EVENT_NAME_MAX, .role = AS_NAME),
            FIELD_TEXT(url, 1, META_EVENT_URL_MAX, .role = AS_URL),
            FIELD_TEXT(secret, META_EVENT_SECRET_MIN, EVENT_SEALED_MAX,
-                      .optional = true, .format = command_secret_format),
-           FIELD_WHOLE("secret", .valid = command_target_is_valid,
-                       .format = command_target_format),
+                      .optional = true),
+           FIELD_WHOLE("secret", .valid = command_target_is_valid),
            FIELD_U64(room, FIELD_SIGNED), FIELD_TIME(time_ms))
 
 /* Removes a target for event notifications, together with its queued events.

@@ -10,7 +10,6 @@
 
 #include "meta/command/command.h"
 
-#define META_FORMAT_TASKS 9
 #define META_TARGET_USERS_MAX 4096 /* as for a remote */
 
 /* Sets the users of an event target. Fails with ERR_NOT_FOUND. */

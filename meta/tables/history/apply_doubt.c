@@ -18,13 +18,10 @@ int apply_doubt_raise(struct step *s, const struct command_doubt_raise *c)
 int apply_undone_add(struct step *s, const struct command_undone_add *c)
 {
     bool is_known = false;
-    int rc = meta_db_require_format(s->db, DB_FORMAT_UNDONE, s->err);
+    int rc = step_has(
+        s, &is_known,
+        SQL("SELECT 1 FROM undone WHERE place = '' AND low = ?1", U64(c->era)));
 
-    if (rc == 0) {
-        rc = step_has(s, &is_known,
-                      SQL("SELECT 1 FROM undone WHERE place = '' AND low = ?1",
-                          U64(c->era)));
-    }
     if (rc != 0 || is_known) {
         return rc;
     }

@@ -39,8 +39,7 @@ int apply_timeline_begin(struct step *s, const struct command_timeline_begin *c)
     }
     s->a->state.timeline = c->id;
     s->a->moves++;
-    return rc == 0 ? meta_db_require_format(s->db, DB_FORMAT_TIMELINES, s->err)
-                   : rc;
+    return rc;
 }
 
 bool timeline_has_begun(const struct step *s)

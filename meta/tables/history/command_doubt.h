@@ -13,8 +13,6 @@
 
 #include "meta/command/command.h"
 
-#define META_FORMAT_DOUBTS 9 /* of the program; timelines came with them */
-
 /* Stands in place of a drive's id. No drive has this one. */
 #define DOUBT_OF_CATALOGUE 0xffff
 /* Likewise. While this doubt exists, open or resolved, the store changes
@@ -50,8 +48,6 @@ FIELD_LIST(doubt_raise, FIELD_U16(drive, 0, UINT16_MAX),
            FIELD_U8(kind, DOUBT_ORPHANS, DOUBT_RESTORED),
            FIELD_WHOLE("kind", .valid = command_doubt_is_valid),
            FIELD_TIME(time_ms))
-
-#define META_FORMAT_UNDONE 13
 
 /* The restore that began @era was undone, and with it what devices delivered
  * since. Records the periods from which readings may be missing, once for each

@@ -34,8 +34,7 @@ int meta_point_rewind(struct meta *m, struct meta_point *point,
 /* Sets *@passed to whether the catalogue's history includes @point. */
 int meta_point_passed(struct meta *m, const struct meta_point *point,
                       bool *passed, struct err *err);
-/* Begins a new timeline in each partition. Returns ERR_UNSUPPORTED until all
- * servers are upgraded. */
+/* Begins a new timeline in each partition. */
 int meta_timeline_begin(struct meta *m, struct err *err);
 /* Has @fn called on an apply thread whenever a point or a doubt has changed.
  * @fn must not block. NULL ends the calls. */

@@ -6,9 +6,6 @@
 #include "meta/apply/apply_step.h"
 #include "meta/tables/keys/command_secret.h"
 
-/* The first format of the database whose programs decrypt secrets. */
-#define FORMAT_ENCRYPTED 13
-
 /* Returns the columns value and seen of the row that @change names. */
 static struct query open_row(struct step *s,
                              const struct command_secret *change)
@@ -84,8 +81,7 @@ int apply_secrets_replace(struct step *s,
                           const struct command_secrets_replace *c)
 {
     struct wire_reader list;
-    /* An older program would take the ciphertext for the secret. */
-    int rc = meta_db_require_format(s->db, FORMAT_ENCRYPTED, s->err);
+    int rc = 0;
 
     wire_init(&list, c->list.p, c->list.len);
     while (rc == 0 && list.left > 0) {

@@ -20,13 +20,6 @@ bool command_secret_fits(const struct command_bytes *secret, size_t max)
             command_secret_is_encrypted(secret->p, secret->len));
 }
 
-uint32_t command_secret_format(const void *secret)
-{
-    const struct command_bytes *b = secret;
-
-    return command_secret_is_encrypted(b->p, b->len) ? META_FORMAT_SECRETS : 0;
-}
-
 void command_secret_digest(const void *value, size_t len, uint64_t seen,
                            uint8_t out[META_SECRET_DIGEST])
 {

@@ -19,7 +19,6 @@
 struct site_item;
 struct wire_reader;
 
-#define META_FORMAT_SECRETS 9
 /* No secret key may begin with this. */
 #define META_SECRET_PREFIX "encrypted "
 /* Enough for the encrypted form of META_EVENT_SECRET_MAX bytes. */
@@ -37,8 +36,6 @@ enum meta_secret_kind {
 bool command_secret_is_encrypted(const void *p, size_t len);
 /* Returns false if @secret has more than @max bytes before its encryption. */
 bool command_secret_fits(const struct command_bytes *secret, size_t max);
-uint32_t command_secret_format(const void *secret);
-
 struct command_secret {
     enum meta_secret_kind kind;
     struct command_bytes name;

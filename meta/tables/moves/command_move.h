@@ -30,9 +30,6 @@
 
 #include "meta/tables/classes/command_away.h"
 
-#define META_FORMAT_WITH_RULES 13
-#define META_FORMAT_SILENT 14 /* for command_more.silent */
-
 /* This value marks a version that the migration removed from this store because
  * the version had been deleted in the old store. A version with this mark may
  * be migrated again, unlike a version that a client deleted in this store.

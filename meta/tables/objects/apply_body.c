@@ -92,9 +92,8 @@ int apply_manifest_keep(struct step *s, const uint8_t *manifest, size_t len)
         r.refs++;
         return run_write(s, &r);
     }
-    rc = step_run(
+    return step_run(
         s, SQL("INSERT INTO run VALUES (?1, ?2, 1, 0)", U64(r.hi), U64(r.lo)));
-    return rc == 0 ? bundle_begin(s, manifest, len) : rc;
 }
 
 int apply_content_keep(struct step *s, const struct command_content *content)

@@ -43,15 +43,6 @@ static int raise_hollow(struct step *s, struct run_id run, uint64_t share)
                         RUN(run), U64(share)));
 }
 
-int bundle_begin(struct step *s, const uint8_t *manifest, size_t len)
-{
-    /* A server without a cluster could otherwise go back to a program that
-     * cannot read a slice. */
-    return is_slice(manifest, len)
-               ? meta_db_require_format(s->db, DB_FORMAT_BUNDLES, s->err)
-               : 0;
-}
-
 int bundle_join(struct step *s, uint64_t body, const uint8_t *manifest,
                 size_t len)
 {

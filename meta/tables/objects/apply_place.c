@@ -32,7 +32,5 @@ int apply_walk_set(struct step *s, const struct command_walk_set *c)
     if (rc == 0) {
         rc = walk_leave_key(s, bucket, &c->key);
     }
-    /* An earlier program would leave an erased key in the row. */
-    return rc == 0 ? meta_db_require_format(s->db, DB_FORMAT_WALKS, s->err)
-                   : rc;
+    return rc;
 }

@@ -18,8 +18,6 @@
  * that size takes up to 20 ms, during which no other command is applied. */
 #define META_BUNDLE_BODIES_MAX 1000
 
-#define META_FORMAT_SLICES 4
-
 /* The shared chunks with the highest percentage of dead space are compacted
  * first. A chunk that holds erased data is recorded with this percentage. The
  * value is above 100, so such a chunk is compacted before all others. */

@@ -37,19 +37,6 @@ bool command_content_is_valid(const void *content)
            (c->size_bytes == 0) == (c->kind == COMMAND_EMPTY);
 }
 
-uint32_t command_content_format(const void *content)
-{
-    const struct command_content *c = content;
-
-    if (c->kind != COMMAND_MANIFEST) {
-        return 0;
-    }
-    if (command_is_slice(&c->bytes)) {
-        return META_FORMAT_SLICES;
-    }
-    return command_is_away(c->bytes.p, c->bytes.len) ? META_FORMAT_AWAY : 0;
-}
-
 /* Neither what is stored anew nor a part shares a chunk. */
 bool command_recode_is_valid(const void *recode)
 {

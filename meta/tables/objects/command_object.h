@@ -25,12 +25,10 @@ struct command_content {
     struct command_bytes bytes; /* inline, or the manifest */
 };
 bool command_content_is_valid(const void *content);
-uint32_t command_content_format(const void *content);
 FIELD_LIST(content, FIELD_U8(kind, COMMAND_EMPTY, COMMAND_MANIFEST),
            FIELD_U64(size_bytes, FIELD_SIGNED),
            FIELD_BLOB(bytes, 0, META_COMMAND_MAX),
-           FIELD_WHOLE("content", .valid = command_content_is_valid,
-                       .format = command_content_format))
+           FIELD_WHOLE("content", .valid = command_content_is_valid))
 struct command_content command_content(const struct meta_content *c);
 
 /* Stores an object. In a bucket without versioning, the new object replaces the

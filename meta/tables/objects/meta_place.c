@@ -5,11 +5,6 @@
 #include "meta/read/meta_internal.h"
 #include "meta/tables/objects/command_place.h"
 
-bool meta_place_is_supported(struct meta *m)
-{
-    return meta_format(m) >= format_of_command(COMMAND_WALK_SET);
-}
-
 int meta_place_get(struct meta *one, const char *bucket, uint8_t kind,
                    struct buf *key, struct buf *state, struct err *err)
 {

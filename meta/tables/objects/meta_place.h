@@ -13,9 +13,6 @@ struct buf;
 struct err;
 struct meta;
 
-/* Returns true once all servers can apply the command. */
-bool meta_place_is_supported(struct meta *m);
-
 /* Appends the key and the state of a walk's place, or nothing if it has none.
  */
 int meta_place_get(struct meta *one, const char *bucket, uint8_t kind,

@@ -5,11 +5,6 @@
 #include "meta/read/meta_internal.h"
 #include "meta/tables/objects/command_proof.h"
 
-bool meta_proof_is_supported(struct meta *m)
-{
-    return meta_format(m) >= format_of_command(COMMAND_PROOF_SET);
-}
-
 int meta_proof_get(struct meta *one, uint8_t kind, bool current,
                    struct buf *out, struct err *err)
 {

@@ -16,9 +16,6 @@ struct meta;
 /* The kind whose state is no walk's, but that of cluster/absence.h. */
 #define META_STATE_ABSENCE UINT8_MAX
 
-/* Returns true once all servers can apply the command. */
-bool meta_proof_is_supported(struct meta *m);
-
 /* Appends the state of the walk @kind to @out, or nothing if it has none.
  * Unless @current is set, it reads this server's copy without a barrier. */
 int meta_proof_get(struct meta *one, uint8_t kind, bool current,

@@ -50,9 +50,7 @@
  * Backblaze B2. */
 #define META_VERSION_ID_MAX 128
 /* A version has a "number", which orders the versions of a key, and a "name",
- * which is the internal form of its S3 version id. The two values can differ
- * only if the cluster's data format (format.h) is at least META_FORMAT_IDS. */
-#define META_FORMAT_IDS 8
+ * which is the internal form of its S3 version id. */
 
 /* This special site id marks a version that was copied from another store by
  * some means other than Godwit's own replication. The value is used in the
@@ -76,7 +74,6 @@ struct command_replica {
      * conflict, the one with the higher stamp wins. */
     uint64_t stamp;
     uint8_t how; /* OBJECT_DELETE: enum command_replica_how */
-    /* The remaining fields need the data format META_FORMAT_IDS. */
     /* The S3 version id that the version had in its original store, or NULL.
      * The version keeps this id in this store. The id is not NUL-terminated. */
     const char *id;

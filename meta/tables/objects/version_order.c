@@ -11,10 +11,10 @@ static bool creates_version(int type)
            type == COMMAND_OBJECTS_DELETE;
 }
 
-void version_order_add_option(struct buf *command, uint32_t format)
+void version_order_add_option(struct buf *command)
 {
     CHECK(command->len > 0);
-    if (format >= META_FORMAT_MONOTONIC && creates_version(command->data[0])) {
+    if (creates_version(command->data[0])) {
         command_add_more(command, 0, &(struct command_more){.monotonic = true});
     }
 }

@@ -52,10 +52,9 @@ static inline bool version_may_be_copy(uint64_t number, uint64_t body)
 /* A version has the time at which its request began, but the upload that ends
  * last becomes current. A replica orders versions by their times, and a bucket
  * may get one on any later day. So with the option "monotonic", a version that
- * would not be dated after its predecessor gets the next millisecond. */
-#define META_FORMAT_MONOTONIC 12
-/* Adds that option if @command can create a version, and the cluster's @format
- * allows it. Only the actor may be added afterwards. */
-void version_order_add_option(struct buf *command, uint32_t format);
+ * would not be dated after its predecessor gets the next millisecond.
+ * This adds that option if @command can create a version. Only the actor may be
+ * added afterwards. */
+void version_order_add_option(struct buf *command);
 
 #endif

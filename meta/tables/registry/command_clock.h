@@ -7,8 +7,6 @@
 
 #include "meta/command/command.h"
 
-#define META_FORMAT_KEEPS_AGES 14 /* for command_more.keeps_ages */
-
 /* This struct holds one reading of a server's clock. CLOCK_VOTE uses
  * such readings to advance the cluster time. The cluster time is the shared
  * clock that decides when locks and objects expire. The command sets the

@@ -19,7 +19,7 @@ void meta_clock_follow(struct meta *m, const struct command_clock *votes,
                        size_t count, struct buf *out)
 {
     COMMAND(out, CLOCK_FOLLOW, .votes = COMMAND_LIST(votes, count));
-    if (meta_format(m) >= META_FORMAT_KEEPS_AGES && has_gone_back(m)) {
+    if (has_gone_back(m)) {
         command_add_more(out, 0, &(struct command_more){.keeps_ages = true});
     }
 }

@@ -447,8 +447,6 @@ int link_config(struct step *s, const struct command_bucket_config *c,
 
 /* ---- remotes ---- */
 
-#define FORMAT_REMOTE_CA 13 /* older programs would ignore a CA */
-
 int remote_exists(struct step *s, const struct command_bytes *name, bool *found)
 {
     return step_has(s, found,
@@ -461,14 +459,11 @@ static int set_ca(struct step *s, struct command_bytes name,
                   struct command_bytes ca)
 {
     bool has_ca = ca.len > 0;
-    int rc = step_run(
+
+    return step_run(
         s, has_ca ? SQL("INSERT OR REPLACE INTO remote_ca VALUES (?1, ?2)",
                         TEXT(name), BLOB(ca))
                   : SQL("DELETE FROM remote_ca WHERE remote = ?1", TEXT(name)));
-
-    return rc == 0 && has_ca
-               ? meta_db_require_format(s->db, FORMAT_REMOTE_CA, s->err)
-               : rc;
 }
 
 /* The proposer reads again after a refusal, so that is not worth an entry in

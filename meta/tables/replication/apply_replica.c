@@ -87,18 +87,13 @@ static int write_row(struct step *s, uint64_t bucket,
 
 static int share(struct step *s, uint64_t bucket, uint64_t site)
 {
-    int rc;
-
     if (s->bucket_shared != 0) {
         return 0;
     }
     s->bucket_shared = site;
     s->a->bucket.len = 0; /* the cached row is out of date */
-    rc = step_run(s, SQL("UPDATE bucket SET shared = ?2 WHERE id = ?1",
-                         U64(bucket), U64(s->bucket_shared)));
-    /* An older program would lose the name of a version that it moves. */
-    return rc == 0 ? meta_db_require_format(s->db, DB_FORMAT_NAMES, s->err)
-                   : rc;
+    return step_run(s, SQL("UPDATE bucket SET shared = ?2 WHERE id = ?1",
+                           U64(bucket), U64(s->bucket_shared)));
 }
 
 int apply_bucket_share(struct step *s, const struct command_bucket_share *c)

@@ -54,14 +54,6 @@
 #include "meta/command/command.h"
 #include "meta/tables/keys/command_secret.h"
 
-/* Commands may carry a struct command_replica only if the cluster's data format
- * (format.h) is at least this number. */
-#define META_FORMAT_REPLICAS 7
-/* The format that brings parked and skipped changes, replicated bypasses of
- * governance mode, and buckets that are created with versioning. */
-#define META_FORMAT_BACKLOG 9
-#define META_FORMAT_ORDER 10    /* for command_more.ordered */
-#define META_FORMAT_BASIS 11    /* a write of a remote names what it has read */
 #define META_REMOTE_MARKS_MAX 256
 #define META_REMOTES_MAX 100
 #define META_REMOTE_NAME_MAX 63
@@ -131,7 +123,7 @@ enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
 #define META_QUEUE_ID(bucket, queue) ((bucket) | (uint64_t)(queue) << 62)
 /* This bit selects a bucket's second replication queue instead of the first.
  * Set the bit in the version number that you pass to OWED_TOLD, or in
- * the @id that you pass to OWED_WALK. The bit needs data format 8. */
+ * the @id that you pass to OWED_WALK. */
 #define META_OWED_SECOND ((uint64_t)1 << 63)
 
 enum command_replica_how {
@@ -172,8 +164,7 @@ FIELD_LIST(remote, FIELD_TEXT(name, 1, META_REMOTE_NAME_MAX, .role = AS_NAME),
            FIELD_TEXT(region, 1, META_REMOTE_REGION_MAX),
            FIELD_TEXT(access_key, 1, META_ACCESS_KEY_MAX,
                       .role = AS_ACCESS_KEY),
-           FIELD_BLOB(secret, 0, META_REMOTE_SECRET_MAX,
-                      .format = command_secret_format),
+           FIELD_BLOB(secret, 0, META_REMOTE_SECRET_MAX),
            FIELD_TEXT(users, 0, META_REMOTE_USERS_MAX))
 
 /* Creates or replaces a remote store. Fails with ERR_LIMIT if there are too
@@ -249,16 +240,8 @@ struct command_owed {
     uint32_t fails; /* consecutive failures */
     struct command_bytes trouble;
 };
-static inline uint32_t command_again_format(const void *p)
-{
-    const uint64_t *again_ms = p;
-
-    return *again_ms >= META_OWED_PARKED ? META_FORMAT_BACKLOG : 0;
-}
 FIELD_LIST(owed, FIELD_KEY(key), FIELD_U64(version, FIELD_ANY),
-           FIELD_U64(number, FIELD_ANY),
-           FIELD_U64(again_ms, 0, INT64_MAX - 1,
-                     .format = command_again_format),
+           FIELD_U64(number, FIELD_ANY), FIELD_U64(again_ms, 0, INT64_MAX - 1),
            FIELD_U32(fails, 0, UINT32_MAX),
            FIELD_TEXT(trouble, 0, META_OWED_TROUBLE_MAX))
 
@@ -350,8 +333,7 @@ void command_link_set_since(void *value, uint64_t since_ms);
 /* Returns 0 if @value has the first rules of its link. Later rules have a
  * number that differs from that of the rules before. */
 unsigned command_link_edition(const void *value);
-/* Marks @value as the successor of the rules @before. This needs
- * META_FORMAT_BACKLOG. */
+/* Marks @value as the successor of the rules @before. */
 void command_link_succeed(void *value, const void *before);
 /* These read and record that a scan of existing objects for this destination
  * has ended under earlier rules. Call command_link_succeed first. */

@@ -9,8 +9,6 @@
 #include "meta/command/command.h"
 #include "meta/tables/replication/command_link.h"
 
-#define META_FORMAT_MEND 9 /* of the program */
-
 struct command_again {
     struct command_bytes key;
     uint64_t version; /* its name */

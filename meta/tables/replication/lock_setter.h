@@ -6,8 +6,6 @@
 #ifndef GODWIT_META_LOCK_SETTER_H
 #define GODWIT_META_LOCK_SETTER_H
 
-#define META_FORMAT_LOCK_SETTERS 12
-
 enum lock_setter {
     LOCK_BY_UNKNOWN,
     LOCK_BY_CLIENT, /* of a bucket without a two-way link */

@@ -198,15 +198,8 @@ static int count_rows(struct step *s, const struct command_usage_count *c)
 int apply_usage_count(struct step *s, const struct command_usage_count *c)
 {
     const struct apply_usage *u = &s->a->usage;
-    int rc = 0;
+    int rc = count_rows(s, c);
 
-    if (u->reached_bucket == 0) {
-        /* An older program would change rows without counting them. */
-        rc = meta_db_require_format(s->db, DB_FORMAT_USAGE, s->err);
-    }
-    if (rc == 0) {
-        rc = count_rows(s, c);
-    }
     if (rc != 0) {
         return rc;
     }

@@ -70,10 +70,7 @@ extern const char *const meta_limit_names[META_LIMIT_KINDS];
  * to the usage counters. The step counts about @rows more rows
  * (1..META_COUNT_ROWS_MAX). Once a key has been counted, every change to that
  * key updates the counters. The answer's @body is 1 when all rows have been
- * counted.
- *
- * Older releases do not count usage, so they refuse to open the database after
- * the first such command. */
+ * counted. */
 struct command_usage_count {
     uint32_t rows;
 };

@@ -28,11 +28,6 @@ int meta_count_usage(struct meta *m, uint32_t rows, bool *all, struct err *err)
     bool done = false;
     int rc;
 
-    if (meta_format(m) < format_of_command(COMMAND_USAGE_COUNT)) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "usage cannot be counted until all servers of the "
-                       "cluster are upgraded");
-    }
     rc = meta_usage_counted(meta_partition(m, 0), false, &done, err);
     if (rc == 0 && !done) {
         /* An account's limit needs the owner in every shadow. */

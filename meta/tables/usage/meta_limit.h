@@ -35,8 +35,7 @@ struct meta_proposal;
 /* Continues the initial count of the buckets' usage, by reading about @rows
  * more rows in each partition. The initial count covers the objects that were
  * stored before usage counting began. Sets *@all to true once every row is
- * counted. Returns ERR_UNSUPPORTED if a server runs a version of Godwit that
- * does not count usage. */
+ * counted. */
 int meta_count_usage(struct meta *m, uint32_t rows, bool *all, struct err *err);
 
 /* Divides the quota of @subject (a bucket or an account) among the partitions.

@@ -33,20 +33,17 @@ static bool changes_access(enum command_type type)
     }
 }
 
-void revocation_add_option(struct buf *command, uint32_t format,
-                           uint64_t time_ms)
+void revocation_add_option(struct buf *command, uint64_t time_ms)
 {
     struct command c;
 
     /* The first byte is the type, so an upload is not decoded for this. */
     if (command->len > 0 && changes_access(command->data[0]) &&
-        format >= META_FORMAT_REVOCATIONS &&
         command_decode(command->data, command->len, &c, NULL) == 0 &&
         c.more.actor.p == NULL) {
-        command_add_more(command, 0,
-                         &(struct command_more){
-                             .ledger_ms = time_ms,
-                             .ledger_ids = format >= META_FORMAT_REVOKED_IDS});
+        command_add_more(
+            command, 0,
+            &(struct command_more){.ledger_ms = time_ms, .ledger_ids = true});
     }
 }
 

@@ -266,11 +266,6 @@ int apply_key_set(struct step *s, const struct command_key_set *c)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    /* An older program would let the key do all that its user may. */
-    rc = meta_db_require_format(s->db, DB_FORMAT_KEY_TERMS, s->err);
-    if (rc != 0) {
-        return rc;
-    }
     return step_run(
         s, SQL("INSERT INTO key_terms VALUES (?1, ?2, 0, '') ON CONFLICT (id)"
                " DO UPDATE SET terms = ?2",

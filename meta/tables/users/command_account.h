@@ -10,8 +10,6 @@
 
 #include "meta/command/command.h"
 
-#define META_FORMAT_ACCOUNTS 9
-
 enum meta_account_kind {
     META_ACCOUNT_UNKNOWN,   /* nobody has said; it is treated as a colleague */
     META_ACCOUNT_TENANT,    /* its policy only restricts it */

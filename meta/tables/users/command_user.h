@@ -85,8 +85,7 @@ FIELD_LIST(key_put, FIELD_TEXT(user, 1, META_USER_MAX, .role = AS_NAME),
            FIELD_TEXT(access_key, META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX,
                       .role = AS_ACCESS_KEY),
            FIELD_TEXT(secret, META_SECRET_KEY_MIN, META_STORED_SECRET_MAX,
-                      .valid = command_secret_key_fits,
-                      .format = command_secret_format),
+                      .valid = command_secret_key_fits),
            FIELD_TIME(time_ms))
 
 /* Removes an access key. Fails with ERR_NOT_FOUND. */
@@ -139,8 +138,7 @@ FIELD_LIST(key_set,
            FIELD_TEXT(user, 1, META_USER_MAX, .role = AS_NAME),
            FIELD_BOOL(create),
            FIELD_TEXT(secret, 0, META_STORED_SECRET_MAX,
-                      .valid = command_secret_key_fits,
-                      .format = command_secret_format),
+                      .valid = command_secret_key_fits),
            FIELD_WHOLE("secret", .valid = command_key_set_is_valid),
            FIELD_BLOB(terms, 0, META_KEY_TERMS_MAX, .role = AS_VALUE),
            FIELD_IF(create, false), FIELD_BLOB(read, 0, META_KEY_TERMS_MAX))

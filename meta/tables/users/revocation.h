@@ -29,9 +29,6 @@ struct err;
 struct meta_db;
 struct step;
 
-#define META_FORMAT_REVOCATIONS 11
-#define META_FORMAT_REVOKED_IDS 12
-
 /* Facts sort before what they concern, so they reach another site first. */
 #define REVOCATION_PREFIX "access\n"
 #define REVOCATION_HASH_BYTES 16
@@ -87,10 +84,9 @@ void revocation_make(const char *name, uint64_t stamp, bool revokes,
 
 /* ---- apply_revocation.c ---- */
 
-/* If @command changes a user, a group or a key, and the cluster's @format has
- * the ledger, this adds the option that records the change there. */
-void revocation_add_option(struct buf *command, uint32_t format,
-                           uint64_t time_ms);
+/* If @command changes a user, a group or a key, this adds the option that
+ * records the change in the ledger. */
+void revocation_add_option(struct buf *command, uint64_t time_ms);
 
 enum revocation_event {
     REVOCATION_CREATED,

@@ -434,8 +434,7 @@ int away_compare(struct store *store, struct job *job,
     uint64_t age_ms = larger_u64(c->keep_ms, store->options->orphan_age_ms);
     uint64_t now_ms = timekeeper_now_ms(store);
     /* Without a place to keep, each step would begin at the first id. */
-    bool pauses =
-        meta_place_is_supported(store->meta) && !job_is_requested(job);
+    bool pauses = !job_is_requested(job);
     struct comparison k = {
         .store = store,
         .job = job,

@@ -96,7 +96,7 @@ static int is_left(const struct sweep *s, const struct s3_version *v, bool *is,
         rc = meta_owes_erasure_of(m, t->bucket, v->key, &owed, err);
     }
     /* From now on its identity counts, even if the remote is restored. */
-    if (rc == 0 && left.kind == LEFTOVER_SELECTED && meta_keeps_ledger(m)) {
+    if (rc == 0 && left.kind == LEFTOVER_SELECTED) {
         rc = meta_ledger_erase_unseen(m, &left.identity, left.request, err);
     }
     s->c->doubts |=

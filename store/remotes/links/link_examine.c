@@ -187,8 +187,7 @@ static int judge_absent(struct examination *x, size_t i,
         rc = link_ask_fate(c, o, hides ? NULL : &place, &a.fate, err);
     }
     if (a.fate == META_FATE_SURELY_ERASED) {
-        if (c->transfer.rules->options.both &&
-            meta_keeps_ledger(c->transfer.store->meta)) {
+        if (c->transfer.rules->options.both) {
             return erase_here(x, i, o, err);
         }
         a.fate = META_FATE_ERASED;

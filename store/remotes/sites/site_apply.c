@@ -615,8 +615,7 @@ int site_set_key(struct store *store, const struct site *site, bool valid,
     } else if (rc == 0 && !valid) {
         struct buf command = {0};
         COMMAND(&command, KEY_REMOVE, .access_key = bytes_of(id));
-        revocation_add_option(&command, meta_format(store->meta),
-                              store_date_ms(store));
+        revocation_add_option(&command, store_date_ms(store));
         rc = site_propose(store, &command, err);
     } else if (rc == 0 && !has_secret(store, &key, site->secret)) {
         rc = put_site_key(store, id, site->secret, &key, err);

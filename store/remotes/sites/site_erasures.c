@@ -501,7 +501,6 @@ void site_erasures_take(const struct site_return *r, struct err *missed)
         .r = r, .deadline_ms = clock_mono_ms() + r->join->erasures_timeout_ms};
     struct err err = {{0}};
 
-    CHECK(meta_keeps_ledger(r->store->meta));
     add_peer(&t, r->cluster, r->join->url)->client = r->client;
     for (size_t i = 0; i < r->there->count && t.peer_count < SITES_MAX; i++) {
         struct site site;

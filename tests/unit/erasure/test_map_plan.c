@@ -665,9 +665,6 @@ static void local_groups_outlast_a_node_once_there_are_three(void **state)
         slots[g % 10] = first;
     }
     assert_int_equal(map_survives(&map, f.drives, f.count).nodes, 0);
-    f.drives[0].has_older_planner = true;
-    assert_int_equal(settle(&map, &f), UINT32_MAX); /* Nothing has moved. */
-    f.drives[0].has_older_planner = false;
     settle(&map, &f);
     assert_int_equal(map_survives(&map, f.drives, f.count).nodes, 1);
     map_free(&map);

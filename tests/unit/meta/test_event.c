@@ -149,9 +149,7 @@ static void commands_are_read_back(void **state)
     buf_free(&b);
 }
 
-/* An older server would POST to a broker's URL, and cannot decode a command
- * with a long secret. */
-static void a_broker_target_needs_format_7(void **state)
+static void only_a_broker_target_may_have_a_long_secret(void **state)
 {
     char sealed[EVENT_SEALED_MAX + 1] = "";
     struct buf b = {0};
@@ -161,14 +159,12 @@ static void a_broker_target_needs_format_7(void **state)
     COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
             .url = bytes_of("https://a"), .room = 3, .time_ms = 4);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), 0);
-    assert_int_equal(c.format, 1);
     memset(sealed, 'x', EVENT_SEALED_MAX);
     buf_clear(&b);
     COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
             .url = bytes_of("kafka://a/t"), .secret = bytes_of(sealed),
             .room = 3, .time_ms = 4);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), 0);
-    assert_int_equal(c.format, 7);
     buf_clear(&b);
     COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
             .url = bytes_of("https://a"), .secret = bytes_of(sealed), .room = 3,
@@ -184,7 +180,7 @@ int main(void)
         cmocka_unit_test(rules_stand_before_a_document),
         cmocka_unit_test(an_event_is_read_back),
         cmocka_unit_test(commands_are_read_back),
-        cmocka_unit_test(a_broker_target_needs_format_7),
+        cmocka_unit_test(only_a_broker_target_may_have_a_long_secret),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

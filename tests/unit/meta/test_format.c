@@ -39,7 +39,7 @@ static void this_program_reads_what_it_writes(void **state)
 {
     (void)state;
     for (int type = 0; type < 256; type++) {
-        assert_in_range(format_of_command(type), 1, format_own());
+        assert_in_range(command_row(type)->format, 1, format_own());
     }
 }
 
@@ -64,12 +64,6 @@ static void an_option_may_need_more_than_its_command(void **state)
     command_encode(&b, COMMAND_USER_PUT, &user);
     command_add_more(&b, 0, &(struct command_more){.alone = true});
     assert_int_equal(needed(&b), 3);
-    COMMAND(&b, BUCKET_CONFIG, .bucket = BYTES("b"),
-            .kind = META_CONFIG_STORE_POLICY);
-    assert_int_equal(needed(&b), 1);
-    COMMAND(&b, BUCKET_CONFIG, .bucket = BYTES("b"),
-            .kind = META_CONFIG_WEBSITE);
-    assert_int_equal(needed(&b), 5);
     COMMAND(&b, SHARES_RENEW, 0);
     command_add_more(&b, 0, &(struct command_more){.hold = true});
     assert_int_equal(needed(&b), 9); /* and never less */

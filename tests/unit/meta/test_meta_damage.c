@@ -373,7 +373,7 @@ static void an_old_database_gets_checksums_while_it_is_written(void **state)
     stop(s);
     assert_int_equal(meta_verify_pages(s->dir, 1, report, NULL), 0);
     assert_int_equal(fs_read(s->path, SIZE_MAX, &file, NULL), 0);
-    assert_int_equal(file.data[61], DB_FORMAT_SUMS); /* of user_version */
+    assert_int_equal(file.data[61], DB_FORMAT_SINCE); /* of user_version */
     flip(s->path, 5 * PAGE - 1, 1);
     expect_found(s, 5);
     buf_free(&file);

@@ -274,6 +274,23 @@ static void formats_that_are_not_known_are_refused(void **state)
     }
 }
 
+/* Release 0.8.0 has this format, but let older programs open the file. */
+static void a_writer_shuts_out_older_programs(void **state)
+{
+    struct copy c;
+
+    (void)state;
+    copy_init(&c);
+    must_open(&c);
+    meta_db_close(&c.db);
+    raw(&c, "PRAGMA user_version = 851985"); /* 13 << 16 | 17 */
+    must_open(&c);
+    meta_db_close(&c.db);
+    assert_int_equal(raw_number(&c, "PRAGMA user_version"),
+                     DB_FORMAT_SINCE << 16 | DB_FORMAT);
+    copy_close(&c);
+}
+
 /* A server that is not yet upgraded gets a copy from one that is. */
 static void tables_of_a_later_version_do_no_harm_if_it_says_so(void **state)
 {
@@ -305,6 +322,7 @@ int main(void)
         cmocka_unit_test(an_old_and_a_new_database_have_the_same_tables),
         cmocka_unit_test(a_step_that_fails_leaves_the_database_as_it_was),
         cmocka_unit_test(formats_that_are_not_known_are_refused),
+        cmocka_unit_test(a_writer_shuts_out_older_programs),
         cmocka_unit_test(tables_of_a_later_version_do_no_harm_if_it_says_so),
     };
 

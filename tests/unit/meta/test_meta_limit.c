@@ -205,16 +205,12 @@ static void racing_writers_fill_an_account_to_the_byte(void **state)
     struct writer writers[WRITERS];
     pthread_t threads[WRITERS];
     uint64_t stored = 0;
-    bool all;
 
     (void)state;
-    meta_use_format(s.m, 2);
     assert_int_equal(bucket_create(s.m, "b"), 0);
     for (unsigned key = 0; key < 12; key++) {
         assert_int_equal(write_key(s.m, "b", 100000 + key, 100), 0);
     }
-    assert_int_equal(meta_count_usage(s.m, 2, &all, NULL), ERR_UNSUPPORTED);
-    meta_use_format(s.m, 6);
     count_all(s.m);
     limit_bytes(s.m, "account/me", 1200 + 8000);
     assert_int_equal(bucket_create(s.m, "c"), 0);

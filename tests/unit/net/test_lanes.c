@@ -309,7 +309,7 @@ static void a_call_that_ends_half_written_leaves_the_link_intact(void **state)
     link_proxy_free(proxy);
 }
 
-/* ---- a client like release 0.1.0 ---- */
+/* ---- a client that uses one link for two services ---- */
 
 static void send_pending(int fd, struct tls_stream *t)
 {

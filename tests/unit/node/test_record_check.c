@@ -206,43 +206,6 @@ static void it_works_through_a_relay(void **state)
     expect_digest(20, LENGTH);
 }
 
-static atomic_uint other_requests;
-
-/* It has drive 40, and answers STATS for itself and as the relay to server 2.
- */
-static void answer_as_release_0_7(void *net, struct net_request *r)
-{
-    static const uint8_t knows[] = {
-        SHARD_KNOWS_BACKGROUND, SHARD_KNOWS_BACKGROUND | SHARD_KNOWS_EXAMINE};
-    bool relays = (r->type & SHARD_RELAYED) != 0;
-    struct shard_store_stats stats = {.drive = relays ? 20 : 40};
-    struct buf head = {0};
-
-    other_requests += (r->type & ~SHARD_RELAYED) != SHARD_STATS;
-    shard_stats_encode(&stats, 1, &head);
-    net_reply(net, r, 0, NULL, head.data, head.len, &knows[relays], 1, NULL,
-              NULL);
-    buf_free(&head);
-}
-
-static void an_older_server_is_sent_nothing(void **state)
-{
-    struct net *n = site_net(4, "127.0.0.1:0");
-
-    (void)state;
-    net_serve(n, NET_SHARD, answer_as_release_0_7, n);
-    net_start(n);
-    net_peer(near.net, 4, net_address(n));
-    peers_add_remote(near.peers, 40, 4);
-    assert_true(site_wait_state(&near, 40, PEER_UP));
-    assert_int_equal(examine(40, false), ERR_UNSUPPORTED);
-    cut_the_link_and_wait_for_relay(4);
-    assert_int_equal(examine(20, false), ERR_UNSUPPORTED);
-    assert_int_equal(other_requests, 0);
-    site_down(&near);
-    net_close(n);
-}
-
 static void quiet(const char *line, void *arg)
 {
     (void)line;
@@ -261,7 +224,6 @@ int main(void)
         TEST(only_a_drive_that_lacks_the_shard_says_not_found),
         TEST(the_disk_is_read_past_the_cache),
         TEST(it_works_through_a_relay),
-        TEST(an_older_server_is_sent_nothing),
     };
     int failed;
 

@@ -533,31 +533,26 @@ static void the_state_of_drives_comes_back(void **state)
     buf_free(&b);
 }
 
-static void the_body_completes_the_drives_unless_their_server_is_older(
-    void **state)
+static void the_body_completes_the_drives(void **state)
 {
-    static const struct shard_store_stats none[2], in[2] = {
-                                                       {.disk = 1,
-                                                        .file_system = 2,
-                                                        .sharing = 3,
-                                                        .room_bytes = 4,
-                                                        .unwritable = true},
-                                                       {.reserve_bytes = 5,
-                                                        .write_age_ms = 6,
-                                                        .scrub_age_ms = 7,
-                                                        .scrub_percent = 8},
-                                                   };
+    static const struct shard_store_stats in[2] = {
+        {.disk = 1,
+         .file_system = 2,
+         .sharing = 3,
+         .room_bytes = 4,
+         .unwritable = true},
+        {.reserve_bytes = 5,
+         .write_age_ms = 6,
+         .scrub_age_ms = 7,
+         .scrub_percent = 8},
+    };
     static struct shard_store_stats out[2];
     struct buf b = {0};
 
     (void)state;
     shard_stats_encode_body(in, 2, &b);
-    assert_int_equal(b.data[0], SHARD_KNOWS_BACKGROUND | SHARD_KNOWS_EXAMINE);
-    for (size_t len = 0; len <= 1; len++) {
-        assert_int_equal(shard_stats_decode_body(b.data, len, out, 2, NULL), 0);
-        assert_memory_equal(out, none, sizeof out);
-    }
-    for (size_t len = 2; len < b.len; len++) {
+    assert_int_equal(b.data[0], SHARD_KNOWS_ALL);
+    for (size_t len = 0; len < b.len; len++) {
         assert_int_equal(shard_stats_decode_body(b.data, len, out, 2, NULL),
                          ERR_BAD_INPUT);
     }
@@ -587,8 +582,7 @@ int main(void)
         cmocka_unit_test(a_page_of_shards_comes_back),
         cmocka_unit_test(an_empty_last_page_comes_back),
         cmocka_unit_test(the_state_of_drives_comes_back),
-        cmocka_unit_test(
-            the_body_completes_the_drives_unless_their_server_is_older),
+        cmocka_unit_test(the_body_completes_the_drives),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -79,12 +79,9 @@ static void lose_record(size_t i, enum record_state state)
     servers[i].record = (struct server_record){0};
 }
 
-static void a_healthy_store_has_no_finding_even_during_an_upgrade(void **state)
+static void a_healthy_store_has_no_finding(void **state)
 {
     (void)state;
-    expect("", "");
-    lose_record(1, RECORD_OLDER);
-    m.garbage = 5;
     expect("", "");
 }
 
@@ -333,7 +330,7 @@ static void root_keys_that_differ_are_advice(void **state)
 {
     (void)state;
     second->root_keys_mark = 7;
-    expect("", ""); /* the others run an older release */
+    expect("", ""); /* the others are not ready */
     servers[0].record.root_keys_mark = second->root_keys_mark = 7;
     expect("", "");
     servers[0].record.root_keys_mark = 7;
@@ -376,7 +373,7 @@ static void a_record_may_grow_but_not_end_early(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_healthy_store_has_no_finding_even_during_an_upgrade),
+        TEST(a_healthy_store_has_no_finding),
         TEST(a_missing_record_is_a_finding),
         TEST(a_servers_fault_is_critical_if_no_other_one_serves),
         TEST(a_stalled_catalogue_fails_its_server),

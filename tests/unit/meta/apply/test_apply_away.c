@@ -290,30 +290,12 @@ static void plain_bytes_are_counted_and_never_deleted(void **state)
     assert_int_equal(
         put(&s.b, "p", (struct command_bytes){manifest.data, manifest.len}), 0);
     assert_int_equal(number(&s.b, AWAY_BYTES), 100);
-    assert_int_equal(number(&s.b, "PRAGMA user_version") >> 16,
-                     DB_FORMAT_AWAY_TABLES);
     assert_int_equal(drop(&s.b, "p"), 0);
     assert_int_equal(number(&s.b, AWAY_BYTES), 0);
     assert_int_equal(number(&s.b, GARBAGE), 0);
     assert_int_equal(number(&s.b, STATE), META_AWAY_BEGUN);
     buf_free(&manifest);
     end(&s);
-}
-
-static void older_servers_get_no_such_manifest(void **state)
-{
-    struct buf manifest = {0}, command = {0};
-    struct command_bytes m = with_key(sealed(1), &manifest);
-    struct meta_content content = {100, NULL, m.p, m.len};
-    struct command c;
-
-    (void)state;
-    COMMAND(&command, BODY_RECODE, .body = 1,
-            .content = command_content(&content), .time_ms = 1);
-    assert_int_equal(command_decode(command.data, command.len, &c, NULL), 0);
-    assert_int_equal(c.format, META_FORMAT_AWAY);
-    buf_free(&manifest);
-    buf_free(&command);
 }
 
 /* Gives "k" the local bytes @to, and the attrs "new". */
@@ -386,7 +368,6 @@ static void a_repair_is_that_of_the_golden_file(void **state)
     COMMAND(&all, MOVE_REPAIR, .place = p, .check = bytes_of("salt"),
             .proven = true);
     assert_int_equal(command_decode(all.data, all.len, &c, NULL), 0);
-    assert_int_equal(c.format, 9);
     assert_true(c.as_MOVE_REPAIR.proven && c.as_MOVE_REPAIR.place.part == 7);
     for (size_t len = 0; len < all.len; len++) {
         assert_int_not_equal(command_decode(all.data, len, &c, NULL), 0);
@@ -484,7 +465,6 @@ static void joined_bytes_are_released_with_their_last_slice(void **state)
     slice.offset = 100;
     assert_int_equal(put(&s.b, "second", with_key(slice, &s.buf)), 0);
     assert_golden("tests/golden/manifest-away-slice-v12.bin", &s.buf);
-    assert_int_equal(number(&s.b, "PRAGMA user_version") >> 16, 16);
     assert_int_equal(drop(&s.b, "first"), 0);
     assert_int_equal(number(&s.b, STATE), META_AWAY_USED);
     assert_int_equal(drop(&s.b, "second"), 0);
@@ -526,7 +506,6 @@ int main(void)
         cmocka_unit_test(a_restored_copy_is_a_second_place),
         cmocka_unit_test(a_held_version_does_not_leave),
         cmocka_unit_test(plain_bytes_are_counted_and_never_deleted),
-        cmocka_unit_test(older_servers_get_no_such_manifest),
         cmocka_unit_test(only_proven_bytes_repair_a_held_version),
         cmocka_unit_test(no_copy_gets_repaired_bytes_with_the_old_attrs),
         cmocka_unit_test(a_repair_is_that_of_the_golden_file),

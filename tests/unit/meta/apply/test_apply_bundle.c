@@ -485,43 +485,6 @@ static void no_chunk_is_kept_for_a_recoded_body(void **state)
     base_close(&b);
 }
 
-static void the_first_slice_locks_out_older_programs(void **state)
-{
-    struct base b;
-
-    (void)state;
-    begin(&b);
-    assert_int_equal(number(&b, "PRAGMA user_version") >> 16, DB_FORMAT_SINCE);
-    put(&b, "a", CHUNK, 0);
-    assert_int_equal(number(&b, "PRAGMA user_version") >> 16,
-                     DB_FORMAT_BUNDLES);
-    base_close(&b);
-}
-
-/* Older programs could not read such a row. */
-static void slices_wait_for_all_servers(void **state)
-{
-    uint8_t manifest[RANDOM_SLICE_SIZE];
-    struct meta_content content = slice(CHUNK, 0, manifest);
-    struct buf out = {0};
-    struct command c;
-
-    (void)state;
-    COMMAND(&out, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of("k"),
-            .content = command_content(&content), .etag = bytes_of("e"),
-            .attrs = bytes_of("at"), .time_ms = 2);
-    assert_int_equal(command_decode(out.data, out.len, &c, NULL), 0);
-    assert_int_equal(c.format, 4);
-    manifest[0] = 1;
-    buf_clear(&out);
-    COMMAND(&out, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of("k"),
-            .content = command_content(&content), .etag = bytes_of("e"),
-            .attrs = bytes_of("at"), .time_ms = 2);
-    assert_int_equal(command_decode(out.data, out.len, &c, NULL), 0);
-    assert_int_equal(c.format, 1);
-    buf_free(&out);
-}
-
 /* Its command was on its way while all others were deleted, and the chunk with
  * them. */
 static void a_chunk_that_is_gone_is_named_by_nobody(void **state)
@@ -570,8 +533,6 @@ int main(void)
         cmocka_unit_test(what_is_erased_during_a_move_goes_from_the_new_chunk),
         cmocka_unit_test(what_is_erased_after_recoding_goes_from_its_old_chunk),
         cmocka_unit_test(no_chunk_is_kept_for_a_recoded_body),
-        cmocka_unit_test(the_first_slice_locks_out_older_programs),
-        cmocka_unit_test(slices_wait_for_all_servers),
         cmocka_unit_test(a_chunk_that_is_gone_is_named_by_nobody),
     };
 

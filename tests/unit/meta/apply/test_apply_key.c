@@ -65,12 +65,9 @@ static void a_key_needs_a_user_or_root(void **state)
     (void)state;
     begin(&b);
     assert_int_equal(create(&b, "bob", "KEY"), ERR_NOT_FOUND);
-    assert_int_equal(number(&b, "PRAGMA user_version") >> 16, DB_FORMAT_SINCE);
     assert_int_equal(create(&b, META_ROOT_USER, "KEY"), 0);
     assert_int_equal(create(&b, "ann", "KEY"), ERR_EXISTS);
     assert_int_equal(number(&b, ROWS), 1);
-    assert_int_equal(number(&b, "PRAGMA user_version") >> 16,
-                     DB_FORMAT_KEY_TERMS);
     base_close(&b);
 }
 

@@ -484,7 +484,6 @@ static void it_waits_for_all_servers_to_know_it(void **state)
     assert_int_equal(command_config_format(&(struct command_bucket_config){
                          .kind = META_CONFIG_REPLICATION}),
                      5);
-    assert_int_equal(format_of_command(COMMAND_OWED_TOLD), 5);
 }
 
 /* ---- what programs of format 8 do not do ---- */

@@ -60,28 +60,6 @@ static void only_the_expected_secret_is_replaced(void **state)
     base_close(&b);
 }
 
-static uint32_t format_of_key(const char *secret)
-{
-    struct buf one = {0};
-    struct command c;
-    uint32_t format;
-
-    COMMAND(&one, KEY_PUT, .user = bytes_of("ann"),
-            .access_key = bytes_of("KEY"), .secret = bytes_of(secret),
-            .time_ms = 1);
-    assert_int_equal(command_decode(one.data, one.len, &c, NULL), 0);
-    format = c.format;
-    buf_free(&one);
-    return format;
-}
-
-static void an_encrypted_secret_needs_the_new_format(void **state)
-{
-    (void)state;
-    assert_in_range(format_of_key("the-old-secret"), 0, 2);
-    assert_int_equal(format_of_key(STORED), META_FORMAT_SECRETS);
-}
-
 static void a_replacement_in_plaintext_is_refused(void **state)
 {
     struct buf one = {0};
@@ -120,7 +98,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_expected_secret_is_replaced),
-        cmocka_unit_test(an_encrypted_secret_needs_the_new_format),
         cmocka_unit_test(a_replacement_in_plaintext_is_refused),
         cmocka_unit_test(the_golden_file_is_written_and_read_the_same),
     };

@@ -176,11 +176,8 @@ static void older_programs_open_it_until_the_count_begins(void **state)
     make(&b, "b", "me");
     put(&b, "b", "k", 100);
     assert_int_equal(number(&b, "SELECT count(*) FROM usage"), 0);
-    assert_int_equal(number(&b, "PRAGMA user_version") >> 16, DB_FORMAT_SINCE);
     assert_true(count(&b, 10));
     assert_counts(&b, "100 1 1 0 0 0");
-    assert_int_equal(number(&b, "PRAGMA user_version"),
-                     DB_FORMAT_USAGE << 16 | DB_FORMAT);
     base_close(&b);
 }
 

@@ -293,32 +293,6 @@ static const struct row rows[] = {
       {"refused by 2 in 3 at 4, has 0", ""},
       {"appended by 2 in 3 to 0",
        "append to 2 after 0/0 [1 2 2 3] commit 4; "}}},
-    {"An older leader that ignores refusals is deposed",
-     KEPT(FORGOT_DEPOSE),
-     3,
-     2,
-     0,
-     "12",
-     {{"open forgot", ""},
-      {"append by 2 in 2 after 9/2 commit 9", ANY},
-      {"target 9", ANY},
-      {"wait 400", ""},
-      {"append by 2 in 2 after 9/2 commit 9",
-       "refused to 2 in 2 at 9, has 2; forgot; "},
-      {"wait 1", ""},
-      {"append by 2 in 2 after 9/2 commit 9", "save 3 for 0 forgot; "}}},
-    {"... but none that sends notes",
-     0,
-     3,
-     2,
-     0,
-     "12",
-     {{"open forgot", ""},
-      {"append by 2 in 2 after 9/2 commit 9 note", ANY},
-      {"target 9", ANY},
-      {"wait 999", ""},
-      {"append by 2 in 2 after 9/2 commit 9 note",
-       "refused to 2 in 2 at 9, has 2; forgot; "}}},
 
     /* ---- F6: a leader that lacks committed entries ---- */
     {"Entries that were applied before the start are not replaced",
@@ -430,11 +404,8 @@ static void a_note_is_decoded_whole_or_refused(void **state)
     (void)state;
     raft_note_encode(&n, &b);
     for (size_t len = 1; len < b.len; len++) {
-        bool of_0_3 = len == b.len - 34; /* it ends with its terms */
-        bool of_0_5 = len == b.len - 10;
         assert_int_equal(raft_note_decode(b.data, len, &got, &room, NULL),
-                         of_0_3 || of_0_5 ? 0 : ERR_BAD_INPUT);
-        assert_true(!of_0_3 || got.need.server == 0);
+                         ERR_BAD_INPUT);
     }
     buf_char(&b, 1); /* as a later release may */
     assert_int_equal(raft_note_decode(b.data, b.len, &got, &room, NULL), 0);

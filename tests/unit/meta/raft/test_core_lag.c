@@ -120,7 +120,7 @@ static const struct row rows[] = {
       {"put 5 filed 2", ANY},
       {"append by 3 in 2 after 6/2 commit 6 note need 2 after 1", ANY},
       {"need", "2 after 2; "}}},
-    {"All is needed after a start, and nothing under an older release",
+    {"All is needed after a start, and nothing after a message without a note",
      0,
      3,
      2,
