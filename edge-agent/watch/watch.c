@@ -262,12 +262,11 @@ static uint64_t time_of(const struct watched *f)
     return smaller_u64(file_modified_ms(&f->seen), clock_real_ms());
 }
 
-static int open_object(struct watched *f, const struct intake_origin *origin,
-                       bool direct, struct err *err)
+static int open_object(struct watched *f, const char *below,
+                       const struct intake_origin *origin, bool direct,
+                       struct err *err)
 {
     struct watch *w = f->watch;
-    bool claimed;
-    char *below = watch_keys_choose(w->old_keys, w->names, f, &claimed);
     char *key = mem_printf("%s%s", w->place, below);
     const struct intake_what what = {
         .key = key,
@@ -281,15 +280,13 @@ static int open_object(struct watched *f, const struct intake_origin *origin,
         .typed_by_key = true,
         .direct = direct};
     int code =
-        watch_name_owns(w->names, watch_tree_count(w->tree),
-                        claimed ? 0 : f->root, below)
+        watch_name_owns(w->names, watch_tree_count(w->tree), f->root, below)
             ? intake_put_open(w->intake, &what, &f->put, err)
             : err_set(err, ERR_EXISTS,
                       "its key belongs to another watched folder; give each a "
                       "name of its own with --watch NAME=DIR");
 
     free(key);
-    free(below);
     return code;
 }
 
@@ -300,8 +297,14 @@ static void take(struct watched *f, bool direct)
     const struct intake_origin origin =
         watch_origins_begin(&w->origins, watch_dir(f), f);
     struct err err;
-    int code = open_object(f, &origin, direct, &err);
+    char *below = nullptr;
+    int code =
+        watch_keys_choose(w->config->data, &w->names[f->root], f, &below, &err);
 
+    if (code == 0) {
+        code = open_object(f, below, &origin, direct, &err);
+    }
+    free(below);
     if (code != 0) {
         refused(f, code, err.text);
         return;
@@ -616,7 +619,6 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
                             .queue = &w->queue,
                             .writing = watch_writing_new(loop, in, c->data)};
     intake_set_watcher(in, watch_keep_may_bring, watch_keep_secure, &w->keep);
-    w->old_keys = -1;
     w->run = mem_alloc(READ_SIZE);
     list_init(&w->queue.files);
     loop_timer_init(&w->tick, on_tick);
@@ -630,8 +632,6 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
         watch_free(w);
         return code;
     }
-    w->old_keys =
-        watch_keys_open(c->data, w->place, w->names, watch_tree_count(w->tree));
     if (sync != NULL) {
         watch_send_start(w);
     }
@@ -715,9 +715,6 @@ void watch_free(struct watch *w)
     for (unsigned i = 0; i < watch_tree_count(w->tree); i++) {
         free(w->names[i].below);
         free(w->names[i].own);
-    }
-    if (w->old_keys >= 0) {
-        close(w->old_keys);
     }
     intake_set_watcher(w->intake, NULL, NULL, NULL);
     watch_keep_close(&w->keep);

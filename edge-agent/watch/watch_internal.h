@@ -37,7 +37,6 @@ struct watch {
     bool has_scanned;          /* the first scan is over */
     bool lacks_volume;         /* the latest scan has found that one has left */
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
-    int old_keys;                            /* see watch_keys_open */
     struct loop_timer tick;
     struct watch_queue queue;
     struct watch_keep keep;

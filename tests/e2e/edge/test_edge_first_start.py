@@ -1,12 +1,14 @@
-"""Goal: a device enrols itself once, and its first start after an upgrade keeps its keys.
+"""Goal: a device enrols itself once, and its first start after an upgrade replaces no object.
 
-Method: agents with a group's code at a real store; data folders that are dated back.
+Method: agents with a group's code at a real store; data folders as an earlier release left them.
 """
+import hashlib
 import json
 import os
 import signal
 import socket
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -75,8 +77,18 @@ def test_a_malformed_code_stops_the_start(tmp_path):
     assert out.returncode == 2
 
 
-@pytest.mark.parametrize("old, seen", [(True, False), (True, True), (False, False)])
-def test_watched_folders_keep_their_keys(make_agent, tmp_path, old, seen):
+def record_of_plain_keys(folders):
+    """Returns DATA/watch-keys as release 0.8.0 kept it for a device of 0.2.0. @folders gives each key's folder."""
+    record = bytearray(8 + 8 * 65536)
+    for key, folder in folders.items():
+        digest = hashlib.sha256(key.encode()).digest()
+        at = 8 + 8 * int.from_bytes(digest[8:10])
+        record[at:at + 8] = bytes([folder]) + digest[1:8]
+    return record
+
+
+@pytest.mark.parametrize("recorded", [True, False])
+def test_no_watched_folder_replaces_what_another_has_stored_without_its_name(make_agent, tmp_path, recorded):
     def take(folder, name):
         taken = a.status()["watch_taken"]
         (tmp_path / "new").write_text(folder)
@@ -87,18 +99,12 @@ def test_watched_folders_keep_their_keys(make_agent, tmp_path, old, seen):
     for folder in "front", "back":
         (tmp_path / folder).mkdir()
     a = make_agent()
-    first = "back/0" if seen else "0"  # only 0.3.0 made such a key
-    a.put("inbox/" + first, b"0")
     a.stop()
-    os.remove(os.path.join(a.data, "watch-keys"))
-    made = 1798300000 if old else 1798600000
-    os.utime(os.path.join(a.data, "lock"), (made, made))
+    os.utime(os.path.join(a.data, "lock"), (0, 0))  # The folder's age decides nothing.
+    if recorded:
+        Path(a.data, "watch-keys").write_bytes(record_of_plain_keys({"of-front": 0, "of-back": 1}))
     a.flags = ["--watch", str(tmp_path / "front"), "--watch", str(tmp_path / "back")]
     a.start()
-    take("back", "1")
-    a.stop()
-    a.start()
-    take("front", "1")
-    take("back", "2")
-    wanted = {"1", "front/1"} if old and not seen else {"back/1", "1"}
-    assert set(a.keys("inbox")) == {first, "back/2", *wanted}
+    for folder, name in ("back", "new"), ("back", "of-back"), ("front", "new"), ("front", "of-front"), ("front", "of-back"):
+        take(folder, name)
+    assert set(a.keys("inbox")) == {"back/new", "back/of-back", "new", "of-front", "front/of-back" if recorded else "of-back"}

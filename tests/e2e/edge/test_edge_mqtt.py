@@ -124,7 +124,7 @@ def test_agents_that_get_mqtt_later_have_a_session_each(broker, make_agent, tmp_
         util.eventually(lambda: "queued" in bodies(a))
 
 
-@pytest.mark.parametrize("newer_files", [(), ("reserve", "watch-keys", "accounts/*", "accounts")], ids=("unsaved", "0.2.0"))
+@pytest.mark.parametrize("newer_files", [(), ("reserve", "accounts/*", "accounts")], ids=("unsaved", "0.2.0"))
 def test_an_upgraded_agent_keeps_its_session(broker, make_agent, tmp_path, newer_files):
     a = make_agent(broker.port, "--mqtt-client", f"godwit-edge-{socket.gethostname()}")
     broker.publish("sensors/a", ["one"])
