@@ -50,7 +50,6 @@ struct agent_config {
     char *trigger_topic;
     uint64_t fetch_limit;
     char *token_file;
-    bool token_always;
     char *bucket;
     char *prefix;
     char *gateway;
@@ -73,9 +72,15 @@ struct agent_config {
     char *receive;
     char *config;
     char *log_level;
+    struct {
+        bool token_always;
+    } retired; /* accepted, and without effect */
 };
 
+/* All settings that any release has had. */
 extern const struct config_row agent_table[];
+/* Returns the part of that table that follows the retired settings. */
+[[nodiscard]] const struct config_row *agent_current_options(void);
 
 #define AGENT_ENROLLED SIGUSR1 /* first_start.h */
 

@@ -12,7 +12,6 @@
 #include "base/names.h"
 #include "base/settings/config_slips.h"
 #include "edge-agent/agent.h"
-#include "edge-agent/link/address.h"
 
 #define TOKEN_MAX 256
 #define TOKEN_MIN 16
@@ -65,6 +64,18 @@ void flags_warn_of_recipients(const struct agent_config *c)
                  "sealing for both --recipient and the recipients of --config; "
                  "to withdraw a key, remove it from the file",
                  NULL);
+    }
+}
+
+void flags_warn_of_retired(const struct agent_config *c)
+{
+    for (const struct config_row *row = agent_table;
+         row != agent_current_options(); row++) {
+        if (row->type == CONFIG_BOOL &&
+            *(const bool *)((const char *)c + row->offset)) {
+            log_line(LOG_WARN, "a retired setting has no effect", "setting",
+                     row->key, NULL);
+        }
     }
 }
 
@@ -178,36 +189,4 @@ int flags_token(const char *path, char **out, struct err *err)
     }
     *out = mem_strdup(token);
     return 0;
-}
-
-/* An invalid address counts as not local. It is reported when it is used. */
-static bool listens_only_locally(const struct config_list *addresses)
-{
-    for (size_t i = 0; i < addresses->count; i++) {
-        bool loopback = false;
-
-        if (address_is_loopback(addresses->items[i], &loopback, NULL) != 0 ||
-            !loopback) {
-            return false;
-        }
-    }
-    return true;
-}
-
-int flags_guard(const struct agent_config *c, char **token, struct err *err)
-{
-    if (c->token_always && c->token_file == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "--token-always needs --token-file");
-    }
-    /* Such a token is probably meant for a proxy. But local programs have been
-     * promised that they need none, and a proxy may look just like them. */
-    if (c->token_file != NULL && !c->token_always &&
-        listens_only_locally(&c->listen)) {
-        log_line(LOG_WARN,
-                 "local requests need no token, nor do those of a proxy or "
-                 "tunnel that adds no X-Forwarded-For; --token-always demands "
-                 "it of all",
-                 NULL);
-    }
-    return flags_token(c->token_file, token, err);
 }

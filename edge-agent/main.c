@@ -90,14 +90,11 @@ static int refused(const char *what, int status, const struct buf *body,
 static int ask_path(const struct agent_config *c, struct ask *a,
                     const char *path, struct buf *body, struct err *err)
 {
-    char *socket = agent_socket(c), *token = NULL;
+    char *socket = agent_socket(c);
     struct buf own = {0};
     int status = 0;
     int code;
 
-    /* Only the agent knows whether a token is needed, and it will say so. */
-    (void)flags_token(c->token_file, &token, NULL);
-    a->token = token;
     a->socket = socket;
     a->path = path;
     code = ask(a, &status, body != NULL ? body : &own, err);
@@ -105,7 +102,6 @@ static int ask_path(const struct agent_config *c, struct ask *a,
         code = refused(path, status, body != NULL ? body : &own, err);
     }
     buf_free(&own);
-    free(token);
     free(socket);
     return code;
 }
@@ -725,7 +721,7 @@ static void print_help(FILE *out)
             feature_level_name(FEATURE_KEPT),
             feature_level_name(FEATURE_UPDATES),
             feature_level_name(FEATURE_DEVICES_ACROSS));
-    config_help(agent_table, &b);
+    config_help(agent_current_options(), &b);
     fprintf(out,
             "\nOptions:\n\n%s\n`godwit-edge --version` prints the "
             "version.\n",
@@ -757,7 +753,7 @@ static void print_man(void)
         buf_printf(&b, "\"\n%s\n", commands[i].summary);
     }
     buf_str(&b, ".SH OPTIONS\n");
-    config_man(agent_table, &b);
+    config_man(agent_current_options(), &b);
     buf_str(&b,
             ".SH EXIT STATUS\n"
             "0 on success, 1 on failure, 2 on a usage error.\n"

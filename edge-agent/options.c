@@ -7,7 +7,12 @@
 
 #define AT(field) offsetof(struct agent_config, field)
 
+/* Nobody can edit a device's settings in the field, so no row is ever removed
+ * or narrowed. A retired one loses its help, and moves to the top. */
 const struct config_row agent_table[] = {
+    {"token-always", CONFIG_BOOL, AT(retired.token_always), NULL, 0, 0, NULL,
+     NULL},
+
     {"data", CONFIG_STRING, AT(data), "/var/lib/godwit-edge", 0, 0, "DIR",
      "The agent's data folder, which holds its spool (queue of objects), "
      "socket and lock."},
@@ -128,11 +133,8 @@ const struct config_row agent_table[] = {
     {"mqtt-key", CONFIG_STRING, AT(mqtt_key), NULL, 0, 0, "FILE",
      "The private key of --mqtt-cert (PEM)."},
     {"token-file", CONFIG_STRING, AT(token_file), NULL, 0, 0, "FILE",
-     "Requests from other machines need the token in this file. Behind a proxy "
-     "or a tunnel on this device, add --token-always."},
-    {"token-always", CONFIG_BOOL, AT(token_always), NULL, 0, 0, NULL,
-     "Demand the token of every request, also at the loopback address and the "
-     "socket. The other commands then need --token-file too."},
+     "Every request over TCP needs the token in this file. S3 clients give it "
+     "as their secret key. The socket needs no token."},
     {"bucket", CONFIG_STRING, AT(bucket), "inbox", 0, 0, "NAME",
      "Bucket for watched files, MQTT messages, collected lines, and files "
      "given to `put` without an object key."},
@@ -229,3 +231,13 @@ const struct config_row agent_table[] = {
      "error, warn, info or debug."},
     {0},
 };
+
+const struct config_row *agent_current_options(void)
+{
+    const struct config_row *row = agent_table;
+
+    while (row->help == nullptr) {
+        row++;
+    }
+    return row;
+}

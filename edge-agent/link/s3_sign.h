@@ -1,7 +1,7 @@
-/* s3_sign.h: requests signed as AWS Signature Version 4 has it, for S3.
+/* s3_sign.h: makes and checks signatures of AWS Signature Version 4, for S3.
  *
- * Signed are the method, the path, the query, Host, every field x-amz-*, and
- * the body's SHA-256.
+ * The agent signs the method, the path, the query, Host, every field x-amz-*,
+ * and the body's SHA-256.
  *
  * Source: AWS "Create a signed AWS API request". Threads: any.
  */
@@ -13,6 +13,9 @@
 
 struct buf;
 struct err;
+struct http_head;
+
+#define S3_SIGN_ALGORITHM "AWS4-HMAC-SHA256"
 
 struct s3_keys {
     char *access, *secret, *region;
@@ -36,5 +39,12 @@ struct s3_sign_request {
 /* Append the request's fields and those that sign it, as lines. */
 void s3_sign(const struct s3_keys *k, const struct s3_sign_request *r,
              struct buf *out);
+
+/* Returns true if the field Authorization of @h has a signature of that request
+ * by @secret. Any access key and any region will do. So will any time, because
+ * a device's clock may be unset. The caller compares the body with the field
+ * x-amz-content-sha256. */
+[[nodiscard]] bool s3_sign_matches(const struct http_head *h,
+                                   const char *secret);
 
 #endif

@@ -573,25 +573,33 @@ static void on_ready(struct loop_fd *f, uint32_t events)
 
 /* ---- accepting ---- */
 
-static bool of_this_machine(int fd)
+static bool is_loopback(const struct sockaddr_storage *a)
+{
+    if (a->ss_family == AF_INET) {
+        const struct sockaddr_in *in = (const void *)a;
+        return ntohl(in->sin_addr.s_addr) >> 24 == 127;
+    }
+    if (a->ss_family == AF_INET6) {
+        const struct sockaddr_in6 *in = (const void *)a;
+        return IN6_IS_ADDR_LOOPBACK(&in->sin6_addr) ||
+               (IN6_IS_ADDR_V4MAPPED(&in->sin6_addr) &&
+                in->sin6_addr.s6_addr[12] == 127);
+    }
+    return false;
+}
+
+static enum http_peer peer_of(int fd)
 {
     struct sockaddr_storage a;
     socklen_t len = sizeof a;
 
     if (getpeername(fd, (struct sockaddr *)&a, &len) != 0) {
-        return false;
+        return HTTP_PEER_REMOTE;
     }
-    if (a.ss_family == AF_INET) {
-        const struct sockaddr_in *in = (const void *)&a;
-        return ntohl(in->sin_addr.s_addr) >> 24 == 127;
+    if (a.ss_family == AF_UNIX) {
+        return HTTP_PEER_SOCKET;
     }
-    if (a.ss_family == AF_INET6) {
-        const struct sockaddr_in6 *in = (const void *)&a;
-        return IN6_IS_ADDR_LOOPBACK(&in->sin6_addr) ||
-               (IN6_IS_ADDR_V4MAPPED(&in->sin6_addr) &&
-                in->sin6_addr.s6_addr[12] == 127);
-    }
-    return a.ss_family == AF_UNIX;
+    return is_loopback(&a) ? HTTP_PEER_LOOPBACK : HTTP_PEER_REMOTE;
 }
 
 static void add_connection(struct http_server *s, int fd)
@@ -602,7 +610,7 @@ static void add_connection(struct http_server *s, int fd)
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     c->magic = EXCHANGE_MAGIC;
     c->server = s;
-    c->x.local = of_this_machine(fd);
+    c->x.peer = peer_of(fd);
     c->fd = (struct loop_fd){fd, on_ready};
     c->events = EPOLLIN | EPOLLRDHUP;
     c->phase = HEAD;

@@ -31,9 +31,15 @@ struct loop;
 #define HTTP_HEAD_MS (10 * 1000)  /* for a whole head */
 #define HTTP_STALL_MS (30 * 1000) /* without a byte of a body or answer */
 
+enum http_peer : uint8_t {
+    HTTP_PEER_REMOTE,
+    HTTP_PEER_LOOPBACK,
+    HTTP_PEER_SOCKET, /* a socket file */
+};
+
 struct http_exchange {
     struct http_head head;
-    bool local; /* by socket file or loopback */
+    enum http_peer peer;
     void *user; /* the handler's */
 };
 

@@ -1,6 +1,6 @@
 /* local_chunked.c: decodes a body of signed chunks, as MinIO's clients send it
  * over plain HTTP. The framing is that of HTTP's chunks, with a signature as
- * the extension. Like all signatures, the agent ignores these. */
+ * the extension. The agent checks only the signature of the request's head. */
 #include <string.h>
 
 #include "base/err.h"

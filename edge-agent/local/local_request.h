@@ -1,5 +1,5 @@
-/* local_request.h: a request to the local S3 interface, shared by local_s3.c,
- * local_put.c, local_parts.c and local_refused.c. */
+/* local_request.h: a request to the local S3 interface, shared by the files
+ * local_*.c. */
 #ifndef GODWIT_EDGE_LOCAL_REQUEST_H
 #define GODWIT_EDGE_LOCAL_REQUEST_H
 
@@ -58,6 +58,9 @@ void local_fail(struct request *r, int code, const char *why);
 char *local_parameter(const char *query, const char *name, bool *bad);
 /* Takes the next decoded bytes of the body. */
 void local_body(struct request *r, const uint8_t *p, size_t len);
+
+/* local_admit.c: returns false after answering that the caller may not ask. */
+[[nodiscard]] bool local_admit(struct request *r);
 
 /* local_chunked.c: if the body comes in signed chunks, sets r->chunks, and
  * makes the head describe the decoded body. Returns ERR_BAD_INPUT without its

@@ -482,60 +482,6 @@ static void own_path(struct request *r)
 
 /* ---- the handler ---- */
 
-/* A page can let its own name stand for 127.0.0.1, and then asks without an
- * Origin; the name it is asked by tells. Nobody else's has no dot, is an
- * address or ends in .localhost. */
-static bool is_foreign(const char *host)
-{
-    static const char own[] = ".localhost";
-    size_t len = host != NULL ? strcspn(host, ":") : 0;
-
-    return len > 0 && host[0] != '[' && memchr(host, '.', len) != NULL &&
-           strspn(host, "0123456789.") < len &&
-           (len < strlen(own) ||
-            strncmp(host + len - strlen(own), own, strlen(own)) != 0);
-}
-
-/* A proxy on this machine connects from it, whoever has asked. */
-static bool is_forwarded(const struct http_head *h)
-{
-    return http_field(h, "X-Forwarded-For") != NULL ||
-           http_field(h, "X-Real-IP") != NULL ||
-           http_field(h, "Forwarded") != NULL;
-}
-
-/* Whose requests are heard at all. */
-static bool admit(struct request *r)
-{
-    const char *auth = http_field(&r->x->head, "Authorization");
-    const char *token = r->s3->options.token;
-    bool known = false;
-
-    if (token != NULL && auth != NULL && strncmp(auth, "Bearer ", 7) == 0) {
-        size_t len = strlen(token);
-        known = strlen(auth + 7) == len && mem_diff(auth + 7, token, len) == 0;
-    }
-    if (!known && r->s3->options.token_always) {
-        local_error(r, 403, "AccessDenied",
-                    "every request needs the agent's token; give godwit-edge "
-                    "a --token-file that it can read");
-        return false;
-    }
-    if (!known &&
-        (!r->x->local || (token != NULL && is_forwarded(&r->x->head)))) {
-        local_error(r, 403, "AccessDenied",
-                    "requests from other machines need the agent's token");
-        return false;
-    }
-    if (!known && (http_field(&r->x->head, "Origin") != NULL ||
-                   is_foreign(http_field(&r->x->head, "Host")))) {
-        local_error(r, 403, "AccessDenied",
-                    "the agent refuses requests from web pages");
-        return false;
-    }
-    return true;
-}
-
 static bool begins_with_bucket(const char *path, const char *place)
 {
     size_t len = strcspn(path, "/");
@@ -686,7 +632,7 @@ static void on_begin(void *arg, struct http_exchange *x)
     r->s3 = arg;
     r->x = x;
     x->user = r;
-    if (!admit(r) || strncmp(x->head.path, "/-/", 3) == 0) {
+    if (!local_admit(r) || strncmp(x->head.path, "/-/", 3) == 0) {
         return;
     }
     if (parse_path(r, &err) != 0 || local_chunked_begin(r, &err) != 0) {

@@ -13,10 +13,8 @@
  * may be aws-chunked. Trailers are refused, as is whatever else would be stored
  * otherwise than asked. Headers kept: Content-Type, x-amz-meta-*, and
  * those that S3 keeps, like Cache-Control;
- * x-godwit-class (0 to 9) gives the class. Signatures are not looked at: who
- * may connect may put; from other machines, or with token_always, that takes
- * "Authorization: Bearer TOKEN". Requests that a web page of another origin
- * sends are refused.
+ * x-godwit-class (0 to 9) gives the class. local_admit.c decides whose requests
+ * are heard.
  *
  * Threads: the agent's loop.
  */
@@ -38,8 +36,7 @@ struct sync;
 
 struct local_s3_options {
     struct loop *loop; /* kept */
-    const char *token; /* for other machines; NULL: none may. Kept. */
-    bool token_always; /* local callers need it too */
+    const char *token; /* that requests over TCP need, or NULL. Kept. */
     /* Writes the members that /-/status shows beside the spool. */
     void (*status)(void *arg, struct json_writer *w);
     struct sync *sync;        /* kept; NULL if the agent delivers nowhere */

@@ -348,39 +348,6 @@ def test_no_grant_lock_or_key_is_dropped_in_silence(make_agent):
     a.put("bucket/k", b"1", x_amz_server_side_encryption_bucket_key_enabled="false")
 
 
-def test_a_proxy_on_the_device_does_not_stand_in_for_the_token(make_agent, tmp_path):
-    (tmp_path / "token").write_text("t" * 32)
-    (tmp_path / "token").chmod(0o600)
-    a = make_agent("--token-file", str(tmp_path / "token"))
-    a.put("bucket/k", b"1")
-    for name in "X-Forwarded-For", "X-Real-IP", "Forwarded":
-        assert a.ask("HEAD", "/bucket/k", None, {name: "x"})[0] == 403
-        assert a.ask("HEAD", "/bucket/k", None, {name: "x", "Authorization": "Bearer " + "t" * 32})[0] == 200
-    assert "--token-always" in a.text()
-    (tmp_path / "token").unlink()
-    assert a.command("status", "--token-file", str(tmp_path / "token")).returncode == 0
-
-
-def test_the_token_can_be_demanded_of_every_caller(make_agent, tmp_path):
-    token, config = tmp_path / "token", tmp_path / "edge.conf"
-    token.write_text("t" * 32 + "\n")
-    token.chmod(0o600)
-    config.write_text(f"token-file = {token}\ntoken-always = yes\n")
-    a = make_agent()
-    a.stop()
-    out = a.command("run", "--recipient", a.recipient, "--token-always")
-    assert out.returncode == 2 and "needs --token-file" in out.stderr
-    a.flags = ["--config", str(config), "--local-read"]
-    a.is_ready = lambda: a.command("status", "--config", str(config)).returncode == 0
-    a.start()
-    assert a.command("put", str(config), "bucket/k", "--token-file", str(token)).returncode == 0
-    assert "--token-file" in a.command("get", "bucket/k").stderr
-    for path in b"/bucket/k", b"/-/status":
-        for field, status in (b"", b"403"), (b"Authorization: Bearer x\r\n", b"403"), (b"Authorization: Bearer %s\r\n" % (b"t" * 32), b"200"):
-            assert a.raw(b"GET %s HTTP/1.0\r\n%s\r\n" % (path, field)).split()[1] == status
-    assert "--token-always" not in a.text()
-
-
 def test_an_object_from_before_local_reads_is_denied(make_device):
     d = make_device()
     policy = {"keep": [{"prefix": "cam/", "size": "16MiB"}]}
