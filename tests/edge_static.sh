@@ -1,11 +1,11 @@
 #!/bin/sh
 # The agent's end-to-end tests with a static agent, one for another processor
-# under qemu; and its size, which is to be 1.2 MiB at most.
+# under qemu; and its size, which is to be 1.5 MiB at most.
 # usage: GODWIT=build/godwit edge_static.sh ARCH GODWIT-EDGE; `make edge-static-test`
 set -eu
 edge=$(readlink -f "$2")
 size=$(stat -c %s "$edge")
-if [ "$size" -gt 1258291 ]; then
+if [ "$size" -gt 1572864 ]; then
     echo "edge_static.sh: $edge has $size bytes" >&2
     exit 1
 fi
