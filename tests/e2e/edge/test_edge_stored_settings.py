@@ -1,6 +1,7 @@
 """Goal: nobody can edit a device's settings in the field, so an updated agent starts with those of every release.
-Method: give the agent each setting that a release has had, in a file and as an option."""
+Method: give the agent each setting that a release has had, in a file and as an option, and files in each encoding."""
 import re
+import socket
 
 import pytest
 
@@ -50,3 +51,22 @@ def test_an_agent_runs_with_a_retired_setting_and_says_so(make_agent, tmp_path):
     assert re.search("retired.*token-always", a.text())
     assert a.command("status", "--config", str(config)).returncode == 0
     assert a.raw(b"GET /-/status HTTP/1.0\r\n\r\n").split()[1] == b"403"
+
+
+@pytest.mark.parametrize("encoding, line_end", [("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n"), ("latin-1", "\n"), ("utf-8", "\r")])
+def test_files_count_in_every_encoding_that_a_release_has_read(make_agent, tmp_path, encoding, line_end):
+    def save(name, *lines):
+        (tmp_path / name).write_bytes("".join(line + line_end for line in lines).encode(encoding))
+        (tmp_path / name).chmod(0o600)
+        return str(tmp_path / name)
+
+    with socket.create_server(("127.0.0.1", 0)) as broker:
+        a = make_agent("--config", save(
+            "edge.conf", "# Büro", "token-file = " + save("token", "t" * 32), f"mqtt = mqtt://127.0.0.1:{broker.getsockname()[1]}",
+            "mqtt-topic = sensors/#", "mqtt-login-file = " + save("login", "user", "password")))
+        broker.settimeout(30)
+        with broker.accept()[0] as connection, connection.makefile("rb") as stream:
+            connect = stream.read(stream.read(2)[1])
+    assert connect.endswith(b"\0\4user\0\10password")
+    for field, status in (b"", b"403"), (b"Authorization: Bearer %s\r\n" % (b"t" * 32), b"200"):
+        assert a.raw(b"GET /-/status HTTP/1.0\r\n%s\r\n" % field).split()[1] == status
