@@ -479,7 +479,7 @@ static void answer_wrongly(void *arg, struct net_request *r)
     struct shard_page page = {.end = false, .last = {.lo = 1}};
     struct shard_store_stats stats[2] = {{.drive = 30}, {.drive = 21}};
     uint8_t head[SHARD_GOT_BYTES];
-    struct buf list = {0};
+    struct buf list = {0}, more = {0};
     struct net *n = arg;
 
     if (r->type == SHARD_LIST || r->type == SHARD_STATS) {
@@ -487,10 +487,13 @@ static void answer_wrongly(void *arg, struct net_request *r)
             shard_page_encode(&page, &list);
         } else {
             shard_stats_encode(stats, 2, &list);
+            shard_stats_encode_body(stats, 2, &more);
         }
         /* Broken stats are as none at all. */
         list.data[list.len - 1] ^= lie == LIE_STATS;
-        net_reply(n, r, 0, NULL, list.data, list.len, NULL, 0, NULL, NULL);
+        net_reply(n, r, 0, NULL, list.data, list.len, more.data, more.len, NULL,
+                  NULL);
+        buf_free(&more);
         buf_free(&list);
         return;
     }
@@ -507,8 +510,7 @@ static void answer_wrongly(void *arg, struct net_request *r)
 
 static _Atomic unsigned marked; /* requests that were background work */
 
-/* Like releases up to 0.3, it sends no body with its stats. */
-static void answer_as_of_old(void *arg, struct net_request *r)
+static void count_marks(void *arg, struct net_request *r)
 {
     struct shard_ask ask;
 
@@ -543,7 +545,7 @@ static int get_in_background(uint16_t drive)
     return shard_wait_for(&w, NULL);
 }
 
-static void an_older_server_gets_background_work_unmarked(void **state)
+static void background_work_is_marked(void **state)
 {
     struct net *n = site_net(3, "127.0.0.1:0");
 
@@ -553,14 +555,14 @@ static void an_older_server_gets_background_work_unmarked(void **state)
     assert_int_equal(get_in_background(20), 0);
     assert_memory_equal(out, data, sizeof data);
     lie = LIE_CRC;
-    net_serve(n, NET_SHARD, answer_as_of_old, n);
+    net_serve(n, NET_SHARD, count_marks, n);
     net_start(n);
     net_peer(near.net, 3, net_address(n));
     peers_add_remote(near.peers, 30, 3);
     assert_true(site_wait_state(&near, 30, PEER_UP));
     assert_int_equal(put_in_background(30), 0);
     assert_int_equal(get_in_background(30), ERR_IO); /* by the lie */
-    assert_int_equal(marked, 0);
+    assert_int_equal(marked, 2);
     peers_remove(near.peers, 30);
     net_close(n);
 }
@@ -654,7 +656,7 @@ int main(void)
             servers_down),
         WITH_SERVERS(after_peers_stop_other_servers_are_not_asked),
         WITH_SERVERS(wrong_answers_are_not_taken),
-        WITH_SERVERS(an_older_server_gets_background_work_unmarked),
+        WITH_SERVERS(background_work_is_marked),
     };
 
     return cmocka_run_group_tests(tests, set_up_all, tear_down_all);

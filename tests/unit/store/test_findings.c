@@ -341,9 +341,6 @@ static void root_keys_that_differ_are_advice(void **state)
 static void a_record_may_grow_but_not_end_early(void **state)
 {
     struct buf sent = {0}, again = {0};
-    const size_t len_of_0_5 = 2 + 5 + 18 * 8 + 4 + strlen("it is full");
-    const size_t added_in_0_7 = 8 + 4 + strlen("purge");
-    const size_t added_in_0_8 = 4 + strlen("eraser");
     struct server_record read;
 
     (void)state;
@@ -353,9 +350,7 @@ static void a_record_may_grow_but_not_end_early(void **state)
     strcpy(second->late_jobs.text, "eraser");
     record_encode(second, &sent);
     for (size_t len = 0; len < sent.len; len++) {
-        assert_int_equal(record_decode(sent.data, len, &read),
-                         len == len_of_0_5 || len == sent.len - added_in_0_8 ||
-                             len == sent.len - added_in_0_8 - added_in_0_7);
+        assert_false(record_decode(sent.data, len, &read));
     }
     buf_char(&sent, 'x');
     assert_true(record_decode(sent.data, sent.len, &read));

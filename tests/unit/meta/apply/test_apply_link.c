@@ -478,14 +478,6 @@ static void data_that_must_stay_in_its_zones_is_not_linked(void **state)
     base_close(&b);
 }
 
-static void it_waits_for_all_servers_to_know_it(void **state)
-{
-    (void)state;
-    assert_int_equal(command_config_format(&(struct command_bucket_config){
-                         .kind = META_CONFIG_REPLICATION}),
-                     5);
-}
-
 /* ---- what programs of format 8 do not do ---- */
 
 static void upgrade(struct base *b)
@@ -739,7 +731,6 @@ int main(void)
         cmocka_unit_test(a_walk_takes_what_keys_still_name),
         cmocka_unit_test(what_cannot_be_linked_is_refused),
         cmocka_unit_test(data_that_must_stay_in_its_zones_is_not_linked),
-        cmocka_unit_test(it_waits_for_all_servers_to_know_it),
         cmocka_unit_test(every_change_gets_there_in_order),
         cmocka_unit_test(folders_are_noted_from_the_command_on),
         cmocka_unit_test(a_deep_key_adds_a_limited_number_of_folders),
