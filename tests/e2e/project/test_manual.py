@@ -57,11 +57,12 @@ def test_the_index_lists_every_page_in_the_group_of_its_folder():
 
 
 def test_only_the_pages_of_upgrades_and_formats_name_a_release_before_the_last():
-    """The other pages state the present. The README's figures name the release that was measured."""
+    """The other pages state the present. The README's figures name the release that was measured,
+    and one table names the agent that each field of a policy needs."""
     earlier = "|".join(re.escape(release.name) for release in RELEASES[:-1])
     allowed = ("UPGRADE.md", "DISK.md", "WIRE.md", "CATALOGUE.md")
     assert [(page, line) for page in ("README.md", *MANUAL) if os.path.basename(page) not in allowed
-            for line in re.sub(r"<!-- figures .*?<!-- end -->", "", read(page), flags=re.S).splitlines()
+            for line in re.sub(r"<!-- figures .*?<!-- end -->|\| agent \| fields .*?\n\n", "", read(page), flags=re.S).splitlines()
             if re.search(rf"(?<![\d.])({earlier})(?!\.?\d)", line)] == []
 
 
