@@ -205,9 +205,7 @@ void edge_put_terms(const struct edge_options *o, const char *prefix,
         w, STRINGS("bucket", o->bucket, "prefix", prefix, "seal", o->seal));
     json_write_bool(w, "read", o->read);
     json_write_bool(w, "names", o->names != NULL);
-    if (o->write_only) { /* older servers refuse the member */
-        json_write_bool(w, "write_only", true);
-    }
+    json_write_bool(w, "write_only", o->write_only);
     json_write_array(w, "recipients");
     for (size_t i = 0; i < o->recipient.count; i++) {
         json_write_text(w, NULL, o->recipient.items[i]);
