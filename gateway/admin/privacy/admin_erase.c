@@ -323,21 +323,6 @@ static void put_report(struct request *r)
     json_tree_free(answer);
 }
 
-/* Programs up to release 0.3.0 do not say that they wait. But with --wait they
- * ask for one erasure without ?left. */
-static bool is_awaited_by_old_program(struct request *r)
-{
-    const char *agent = request_header(r, "user-agent");
-    enum audit_rule rule = r->rule;
-    bool is = agent != NULL && request_param(r, "left") == NULL &&
-              (text_starts(agent, "godwit/0.1.") ||
-               text_starts(agent, "godwit/0.3.")) &&
-              s3_may_administer(r, "godwit:AdminErase");
-
-    r->rule = rule;
-    return is;
-}
-
 /* ?id alone, with ?left and ?replicas; or up to ?max after ?after. */
 int admin_erasures(struct request *r, struct err *err)
 {
@@ -364,10 +349,6 @@ int admin_erasures(struct request *r, struct err *err)
         rc = meta_erase_list(r->store->meta, after, max, &list, &count, err);
     }
     rc = rc == 0 ? erase_pace_read(r->store, &pace, err) : rc;
-    if (rc == 0 && id > 0 && start_of(list, &pace) != 0 &&
-        is_awaited_by_old_program(r)) {
-        erase_pace_hurry(r->store, NULL); /* it will ask again */
-    }
     if (rc == 0 && id > 0 && left != NULL) {
         rc =
             put_left(r, list, strcmp(left, "devices") != 0, true, r->json, err);

@@ -41,12 +41,6 @@ def erase(s, names):
     return marks
 
 
-def ask_as_old_program(s, number, **query):
-    reply = s.raw().request("GET", path="/-/erasures", query={"id": str(number), **query},
-                            extra=[("User-Agent", "godwit/0.3.0")])
-    assert reply.status == 200, reply
-
-
 def test_erasures_wait_for_their_time_or_for_somebody_who_waits(make_server, tmp):
     clock = WallClock(tmp)
     s, far = make_server("--partitions", "2", "--gc-delay", "7d", env=clock.env()), make_server()
@@ -56,7 +50,6 @@ def test_erasures_wait_for_their_time_or_for_somebody_who_waits(make_server, tmp
     let_jobs_run(s, JOBS)
     before = bases(s)
     s.restart()
-    ask_as_old_program(s, 1, left="all")
     let_jobs_run(s, JOBS)
     assert [(e["start_ms"], e["clean"]) for e in erasures(s)] == [(START_MS, False)] * 2
     said = s.cli("erase", "show", "2", text=True).stdout
@@ -83,7 +76,7 @@ def test_erasures_wait_for_their_time_or_for_somebody_who_waits(make_server, tmp
 
     s.cli("catalogue", "follow", "--stop")
     erase(s, ("flo",))
-    ask_as_old_program(s, 7)
+    s.cli("erase", "start", "7")
     assert erasures(s)[-1]["start_ms"] == 0
     erase(s, ("gus",))
     assert erasures(s)[-1]["start_ms"] > START_MS
