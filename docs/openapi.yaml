@@ -701,7 +701,6 @@ paths:
                 name: {type: string, description: "NAME, ACCOUNT/NAME or root"}
                 access_key: {type: string, description: Random if it is left out}
                 secret_key: {type: string}
-                policy: {type: string, deprecated: true, description: Has no effect}
                 key_policy: {type: string, description: "An IAM policy, as text, that narrows the key"}
                 expires: {type: string, description: "Such as 90d or 2030-06-01T00:00:00Z"}
                 rotate: {type: string, description: "In place of name and key_policy: the key to replace"}

@@ -231,7 +231,6 @@ struct asked {
 };
 
 enum form { NEW_USER = 1, USER_POLICY = 2, NEW_KEY = 4, ROTATION = 8 };
-#define RELEASED (NEW_USER | USER_POLICY | NEW_KEY)
 
 static int take_member(struct asked *a, const struct json_node *m,
                        enum form form, struct err *err)
@@ -240,10 +239,10 @@ static int take_member(struct asked *a, const struct json_node *m,
         const char *name, **text;
         unsigned forms; /* in which it may have a value */
     } members[] = {
-        {"name", &a->name, RELEASED},
-        {"access_key", &a->access_key, RELEASED | ROTATION},
-        {"secret_key", &a->secret_key, RELEASED | ROTATION},
-        {"policy", &a->policy, RELEASED},
+        {"name", &a->name, NEW_USER | USER_POLICY | NEW_KEY},
+        {"access_key", &a->access_key, NEW_USER | USER_POLICY | NEW_KEY | ROTATION},
+        {"secret_key", &a->secret_key, NEW_USER | USER_POLICY | NEW_KEY | ROTATION},
+        {"policy", &a->policy, NEW_USER | USER_POLICY | NEW_KEY},
         {"account", &a->account, NEW_USER},
         {"attach", &a->attach, NEW_USER | USER_POLICY},
         {"detach", &a->detach, USER_POLICY},
@@ -662,18 +661,10 @@ static int add_key(struct request *r, const struct asked *a, const char *user,
 {
     uint64_t *end_ms = &key->terms.expires_ms;
 
-    /* Release 0.1.0 accepts and ignores "policy". A program that sends newer
-     * members with it means "key_policy", and must not get a wider key. */
-    if (a->policy[0] != '\0' &&
-        (a->expires[0] != '\0' || a->key_policy[0] != '\0')) {
+    if (a->policy[0] != '\0') {
         return err_set(err, ERR_BAD_INPUT,
                        "policy: this field does not restrict an access key; "
                        "use key_policy instead");
-    }
-    if (a->policy[0] != '\0') {
-        notices_add(r,
-                    "policy was ignored, and the key has all the rights of its "
-                    "user; only key_policy restricts a key");
     }
     if (a->expires[0] != '\0' &&
         read_end(r, "expires", a->expires, end_ms, err) != 0) {

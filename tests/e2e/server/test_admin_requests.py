@@ -167,7 +167,22 @@ def test_a_new_secret_does_not_remove_a_policy(root):
     assert ask(root, "POST", "users?update", {"name": "leaked", "access_key": "LEAKEDKEY", "secret_key": "another-secret"}).status == 400
     assert answer(root, "GET", "users?name=leaked")["users"][0]["policy"] == user["policy"]
     assert "changes no access key" in answer(root, "POST", "users?update", user)["notices"][-1]
-    assert "key_policy" in answer(root, "POST", "keys", {"name": "leaked", "policy": user["policy"]})["notices"][-1]
+
+
+def test_a_key_with_the_member_policy_is_refused(root):
+    answer(root, "POST", "users", {"name": "keyed"})
+    reply = ask(root, "POST", "keys", {"name": "keyed", "policy": allowing("s3:GetObject")})
+    assert reply.status == 400 and b"use key_policy instead" in reply.body
+    assert len(answer(root, "GET", "keys?user=keyed")["keys"]) == 1
+
+
+def test_a_new_account_has_a_known_kind_and_a_name_of_its_own(root):
+    for url, name in ("users", "Plain"), ("users?unique", "Unique"):
+        answer(root, "POST", url, {"name": name})
+        assert answer(root, "GET", f"users?name={name}")["users"][0]["kind"] == "colleague"
+    for name, why in ("plain", b"not case-sensitive"), ("root", b"reserved for root"):
+        reply = ask(root, "POST", "users", {"name": name})
+        assert reply.status >= 400 and why in reply.body
 
 
 @pytest.mark.parametrize("name, more", [("again", {}), ("member", {"account": "root"})])
