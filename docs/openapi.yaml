@@ -476,7 +476,6 @@ paths:
         - {name: revoke, in: query, allowEmptyValue: true, description: "import: disable the user or group, or remove the key", schema: {type: string}}
         - {name: check, in: query, allowEmptyValue: true, description: "import: change nothing", schema: {type: string}}
         - {name: update, in: query, allowEmptyValue: true, schema: {type: string}}
-        - {name: unique, in: query, allowEmptyValue: true, description: Refuse an account whose name differs from another only by case, schema: {type: string}}
       requestBody: {$ref: "#/components/requestBodies/User"}
       responses:
         "200":
@@ -2303,7 +2302,7 @@ components:
               name: {type: string, maxLength: 64}
               policy: {type: string, description: "An IAM policy, as text"}
               account: {type: string, description: "Create the user within this account, such as root"}
-              kind: {enum: [tenant, colleague], description: "Of an account. The default is colleague; with unique, the kind is unknown and acts as colleague. With update, it changes the kind and keeps the policy."}
+              kind: {enum: [tenant, colleague], description: "Of an account. The default is colleague. With update, it changes the kind and keeps the policy."}
               attach: {type: string, description: "With account or update: managed or ready-made policies, separated by commas"}
               detach: {type: string, description: "With update: names or ARNs of attached policies, separated by commas. An update with attach or detach keeps the user's own policy unless it has the member policy."}
               access_key: {type: string, description: "A fresh one when none is said. An update changes no key, and is refused if it has nothing but a key and would remove a policy"}

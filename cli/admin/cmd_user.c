@@ -198,7 +198,7 @@ static int tell(const struct options *o, const char *path,
         json_write_finish(&w);
         rc = cli_post(&o->common, path, pairs, &body, out, err);
     }
-    if (rc == 0 && o->kind != NULL && o->policy != NULL) {
+    if (rc == 0 && o->kind != NULL && strcmp(o->kind, "tenant") == 0 && o->policy != NULL) {
         warn_of_tenant((char *)policy.data);
     }
     buf_free(&policy);
@@ -386,6 +386,16 @@ static int take_away(const struct options *o, const char *path,
 
 /* ---- the commands ---- */
 
+/* A server of release 0.8.0 compares names without case only with ?unique. */
+[[nodiscard]] static int add_name(const struct options *o, const char *name,
+                                  struct err *err)
+{
+    if (o->account == nullptr && strcmp(name, "root") == 0) {
+        return err_set(err, ERR_BAD_INPUT, "name: is reserved for root");
+    }
+    return add(o, USERS, STRINGS("unique", ""), "name", name, err);
+}
+
 static int act_on_user(struct options *o, int rest, char **argv,
                        struct err *err)
 {
@@ -398,10 +408,8 @@ static int act_on_user(struct options *o, int rest, char **argv,
         rc = err_set(err, ERR_BAD_INPUT,
                      "--attach and --detach need the name of a policy");
     } else if (strcmp(argv[1], "add") == 0 && rest == 2) {
-        /* A colleague of this name would get what lists of names give root. */
-        rc = o->account == NULL && strcmp(argv[2], "root") == 0
-                 ? err_set(err, ERR_BAD_INPUT, "name: is reserved for root")
-                 : add(o, USERS, NULL, "name", argv[2], err);
+        o->kind = o->account == NULL ? "colleague" : NULL;
+        rc = add_name(o, argv[2], err);
     } else if (names_have(STRINGS("list", "ls"), argv[1]) && rest == 1) {
         rc = list_users(o, strcmp(argv[1], "ls") == 0 ? LIST_USERS : LIST_FIRST,
                         err);
@@ -459,7 +467,7 @@ static int act_account(void *options, int rest, char **argv, struct err *err)
 
     if (strcmp(argv[1], "add") == 0 && rest == 2) {
         o->kind = "tenant";
-        return add(o, USERS, STRINGS("unique", ""), "name", argv[2], err);
+        return add_name(o, argv[2], err);
     }
     if (strcmp(argv[1], "kind") == 0 && rest == 1) {
         return list_users(o, LIST_KINDS, err);

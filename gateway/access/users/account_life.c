@@ -57,7 +57,7 @@ static int claim_name(struct request *r, const char *name,
 
 int account_life_create(struct request *r, const char *name,
                         enum meta_account_kind kind, const char *policy,
-                        bool unique, struct err *err)
+                        struct err *err)
 {
     int rc = claim_name(r, name, kind, err);
 
@@ -65,8 +65,7 @@ int account_life_create(struct request *r, const char *name,
         COMMAND(&r->command, USER_PUT, .name = bytes_of(name),
                 .mode = COMMAND_PUT_CREATE, .policy = bytes_of(policy),
                 .time_ms = r->time_ms);
-        rc = unique ? identities_propose_name(r, err)
-                    : identities_propose(r, err);
+        rc = identities_propose_name(r, err);
     }
     /* A request that lost the race for the name may have claimed it last. */
     return rc == 0 ? account_life_set_kind(r, name, kind, err) : rc;

@@ -5,18 +5,16 @@
 #ifndef GODWIT_GATEWAY_ACCOUNT_LIFE_H
 #define GODWIT_GATEWAY_ACCOUNT_LIFE_H
 
-#include <stdbool.h>
-
 #include "meta/tables/users/command_account.h"
 
 struct err;
 struct request;
 
-/* @policy is "" for none. With @unique, a name that differs from another only
- * by case is refused too. Returns ERR_EXISTS if the name is taken. */
+/* @policy is "" for none. Returns ERR_EXISTS if the name is taken, even in
+ * another case. */
 int account_life_create(struct request *r, const char *name,
                         enum meta_account_kind kind, const char *policy,
-                        bool unique, struct err *err);
+                        struct err *err);
 /* The account @name must exist. */
 int account_life_set_kind(struct request *r, const char *name,
                           enum meta_account_kind kind, struct err *err);

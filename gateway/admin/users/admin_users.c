@@ -328,21 +328,15 @@ static int check_name(struct request *r, const char *name, bool or_member,
                : 0;
 }
 
-/* Release 0.1.0 accepts names that differ only by case, so they are refused
- * only with ?unique. The `account add` of release 0.2.0 sends that, and no
- * kind. */
+/* `godwit user add` of release 0.8.0 sends no kind for a colleague. */
 static int add_account(struct request *r, const struct asked *a,
                        char row[META_USER_MAX + 1], struct err *err)
 {
-    bool unique = admin_switch_is_given(r, "unique");
-    enum meta_account_kind kind = a->kind[0] != '\0' || unique
-                                      ? accounts_kind_of(a->kind)
-                                      : META_ACCOUNT_COLLEAGUE;
+    enum meta_account_kind kind =
+        a->kind[0] != '\0' ? accounts_kind_of(a->kind) : META_ACCOUNT_COLLEAGUE;
     int rc = check_name(r, a->name, false, err);
 
-    /* Releases let a colleague have the name, so that gets a warning. */
-    if (kind != META_ACCOUNT_COLLEAGUE &&
-        strcmp(a->name, USER_NAMES_ROOT) == 0) {
+    if (strcmp(a->name, USER_NAMES_ROOT) == 0) {
         rc = err_set(err, ERR_BAD_INPUT, "name: is reserved for root");
     }
     if (rc == 0 && a->attach[0] != '\0') {
@@ -357,10 +351,9 @@ static int add_account(struct request *r, const struct asked *a,
         return rc;
     }
     strcpy(row, a->name);
-    rc = account_life_create(r, row, kind, a->policy, unique, err);
+    rc = account_life_create(r, row, kind, a->policy, err);
     return rc == ERR_EXISTS
-               ? err_set(err, rc, "%s: already exists%s", row,
-                         unique ? " (names are not case-sensitive)" : "")
+               ? err_set(err, rc, "%s: already exists (names are not case-sensitive)", row)
                : rc;
 }
 

@@ -89,19 +89,6 @@ def test_an_accounts_policy_binds_its_users_roles_keys_and_sessions(store, noun)
             one.s3.put_object(Bucket=name, Key="new")
 
 
-def test_status_names_an_account_that_could_be_either(store):
-    """The request is that of `account add` in release 0.2.0."""
-    policy = document(statement("Allow", "s3:GetObject"))
-    for name, text in ("either", policy), ("plain", ""):
-        assert admin(store, "POST", "users", {"name": name, "policy": text},
-                     unique="").status == 200
-    assert made(store, "key", "add", "either").reads("payroll")
-    said = store.cli("status").stdout.decode()
-    assert said.count("either") == 1 and "plain" not in said
-    store.cli("account", "kind", "either", "colleague")
-    assert b"ACCOUNTS" not in store.cli("status").stdout
-
-
 def test_a_bucket_policy_can_keep_users_from_changing_it(store, root):
     user = made(store, "user", "add", "intern", "--account", "root", "--attach", "readwrite")
     root.make_bucket("fixed", statement("Deny", "s3:*", [arn("fixed"), arn("fixed/*")],

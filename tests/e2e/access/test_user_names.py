@@ -67,9 +67,6 @@ def test_no_way_in_makes_a_namesake_in_silence(store, tmp_path):
     minio = Admin(store, *store.credentials)
     assert b"five: is an account" in minio.send("DELETE", "remove-user", accessKey="five").body
     assert "as the account five" in warning(minio.send("PUT", "add-user", {"secretKey": SECRET}, accessKey="five"))
-    made = store.raw().request("POST", path="/-/users", body=b'{"name": "root"}')
-    assert "root user" in json.loads(made.body)["name_warning"]
-    said(store, "user rm root")
 
 
 def test_each_command_says_that_a_name_is_ambiguous(store):
