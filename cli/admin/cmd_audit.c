@@ -21,7 +21,6 @@
 
 #define PATH "/-/audit"
 #define FOLLOW_US 1000000
-#define HASHED_KEY_LEN (sizeof "sha256:" - 1 + 2 * AUDIT_HASH)
 
 struct options {
     struct cli_options common;
@@ -104,26 +103,6 @@ static const struct json_node *parse_line(struct answer *a, const char *line,
     buf_append(&a->text, line, len);
     answer_parse(a);
     return a->root;
-}
-
-/* --keys is a setting for new entries, and hashes no stored one. Whoever gives
- * it to ls or export must not get a plain key. */
-static int check_keys(const struct options *o, const struct json_node *entry,
-                      struct err *err)
-{
-    const char *key = answer_text(entry, "key");
-    bool is_hashed =
-        strlen(key) == HASHED_KEY_LEN && text_starts(key, "sha256:");
-
-    if (o->keys == NULL || strcmp(o->keys, "plain") == 0 || key[0] == '\0' ||
-        is_hashed) {
-        return 0;
-    }
-    return err_set(
-        err, ERR_BAD_INPUT,
-        "--keys: entry %llu has a plain key; only `godwit audit level --keys "
-        "hashed` hashes keys, and only those of new entries",
-        answer_u64(entry, "number"));
 }
 
 /* ---- ls ---- */
@@ -286,10 +265,6 @@ static int list(const struct options *o, struct err *err)
             if (!is_asked(o, json, t.bucket, other, p.since)) {
                 continue;
             }
-            rc = check_keys(o, json, err);
-            if (rc != 0) {
-                break;
-            }
             if (o->common.json) {
                 answer_print_raw(json);
             } else {
@@ -347,12 +322,7 @@ static int each_line(const struct options *o,
             const struct json_node *j = parse_line(&text, line, len);
             uint64_t number = answer_u64(j, "number?");
             bool point = answer_at(j, "signature?") != NULL;
-            if (answer_at(j, "kind?") != NULL) {
-                rc = check_keys(o, j, err);
-            }
-            if (rc == 0) {
-                rc = fn(arg, line, len, err);
-            }
+            rc = fn(arg, line, len, err);
             p.after = number > p.after ? number : p.after;
             done = point && number >= end;
         }
@@ -636,7 +606,5 @@ const struct cli_command cli_audit = {
     "its level selects.",
     table,
     CLI_ACT(act, struct options, 1, 2),
-    CLI_CONTRADICTIONS("export --since", "export --bucket", "export --user",
-                       "level --bucket", "level --user"),
     .verbs = verbs,
 };

@@ -835,5 +835,4 @@ const struct cli_command cli_catalogue = {
     table,
     CLI_ACT(act, struct options, 1, 2),
     .verbs = verbs,
-    CLI_CONTRADICTIONS("restore --output", "recover --output"),
 };

@@ -605,9 +605,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
 
-    if (o->dry_run && names_have(STRINGS("start", "cancel"), argv[1])) {
-        return err_set(err, ERR_BAD_INPUT, "%s has no --dry-run", argv[1]);
-    }
     if (strcmp(argv[1], "ls") == 0 && rest == 1) {
         return pager_show_all(&o->common, &pager_erasures, NULL, print_erasures,
                               err);

@@ -208,11 +208,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
         if (strcmp(argv[2], "add") == 0) {
             return add(o, argv[3], err);
         }
-        /* Whoever gives --users means to keep the target and its events. */
-        if (strcmp(argv[2], "rm") == 0 && o->users != NULL) {
-            return err_set(err, ERR_BAD_INPUT,
-                           "--users: works only with target add");
-        }
         if (strcmp(argv[2], "rm") == 0) {
             return cli_show(&o->common, "DELETE", "/-/events",
                             STRINGS("name", argv[3]), NULL, err);

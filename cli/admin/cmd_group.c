@@ -210,6 +210,5 @@ const struct cli_command cli_group = {
     "take effect at once on every server.",
     table,
     CLI_ACT(act, struct options, 1, 3),
-    CLI_CONTRADICTIONS("rm --policy", "rm --clear"),
     .verbs = verbs,
 };

@@ -443,7 +443,5 @@ const struct cli_command cli_provider = {
     table,
     .run = run,
     CLI_ACT(act, struct options, 1, 2),
-    CLI_CONTRADICTIONS("rm --claim", "rm --group", "rm --user", "rm --attach",
-                       "sign-out --claim", "sign-out --group"),
     .verbs = verbs,
 };

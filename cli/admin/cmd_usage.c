@@ -260,10 +260,6 @@ static int act_limit(void *options, int rest, char **argv, struct err *err)
                        "expected ls, set SUBJECT or rm SUBJECT");
     }
     for (size_t k = 0; k < KINDS; k++) {
-        if (o->value[k] != NULL && !set) {
-            return err_set(err, ERR_BAD_INPUT, "--%s: works only with set",
-                           kinds[k].flag);
-        }
         given = given || o->value[k] != NULL;
     }
     if (set && !given) {

@@ -6,7 +6,6 @@
 #include "base/err.h"
 #include "base/files/text_file.h"
 #include "base/json/json_write.h"
-#include "base/mem.h"
 #include "cli/admin/ready_policy.h"
 #include "cli/admin/user_record.h"
 #include "cli/frame/answer.h"
@@ -396,9 +395,9 @@ static int take_away(const struct options *o, const char *path,
     return add(o, USERS, STRINGS("unique", ""), "name", name, err);
 }
 
-static int act_on_user(struct options *o, int rest, char **argv,
-                       struct err *err)
+static int act_user(void *options, int rest, char **argv, struct err *err)
 {
+    struct options *o = options;
     int rc;
 
     if (strcmp(argv[1], "policy") == 0 &&
@@ -429,35 +428,6 @@ static int act_on_user(struct options *o, int rest, char **argv,
         rc = err_set(err, ERR_BAD_INPUT,
                      "expected ls, or add, show, policy or rm NAME");
     }
-    return rc;
-}
-
-/* Only add sends --account. For other subcommands it must agree with the name,
- * or completes it. A bare name is an account to rm, which must not guess. */
-static int act_user(void *options, int rest, char **argv, struct err *err)
-{
-    struct options o = *(const struct options *)options;
-    const char *within;
-    char *name;
-    int rc;
-
-    if (o.account == NULL || rest != 2 || strcmp(argv[1], "add") == 0) {
-        return act_on_user(&o, rest, argv, err);
-    }
-    within = user_row_within(argv[2]);
-    name = mem_printf("%s/%s", strcmp(o.account, "root") == 0 ? "" : o.account,
-                      within != NULL ? within : argv[2]);
-    o.account = NULL;
-    if (strcmp(name, argv[2]) == 0 ||
-        (within == NULL && strcmp(argv[1], "rm") != 0)) {
-        rc = act_on_user(&o, rest, (char *[]){argv[0], argv[1], name}, err);
-    } else {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "--account: works only with add, or with a name in that "
-                     "account, such as %s",
-                     name);
-    }
-    free(name);
     return rc;
 }
 
@@ -538,7 +508,6 @@ const struct cli_command cli_account = {
     account_table,
     CLI_ACT(act_account, struct options, 1, 3),
     KEY_NAMES,
-    CLI_CONTRADICTIONS("rm --policy", "rm --access-key"),
     .verbs = account_verbs,
 };
 
@@ -572,8 +541,6 @@ const struct cli_command cli_user = {
     CLI_ACT(act_user, struct options, 1, 2),
     .unlisted = "list", /* scripts may read its released columns */
     KEY_NAMES,
-    CLI_CONTRADICTIONS("rm --policy", "rm --attach", "rm --detach",
-                       "rm --clear", "rm --access-key"),
     .verbs = user_verbs,
 };
 
@@ -596,6 +563,5 @@ const struct cli_command cli_key = {
     CLI_ACT(act_key, struct options, 1, 2),
     .unlisted = "list", /* scripts may read its released columns */
     KEY_NAMES,
-    CLI_CONTRADICTIONS("rm --policy", "rm --expires", "rm --old-for"),
     .verbs = key_verbs,
 };

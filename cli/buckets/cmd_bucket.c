@@ -282,16 +282,9 @@ static int check_form(const struct options *o, int rest, const char *verb,
                        "expected show BUCKET, ls, add BUCKET, rm BUCKET, or "
                        "set BUCKET with at least one option");
     }
-    if ((o->force && strcmp(verb, "rm") != 0) || (o->versions && !o->force)) {
-        return err_set(err, ERR_BAD_INPUT, "%s",
-                       o->force ? "--force: works only with rm"
-                                : "--versions: works only with rm --force");
-    }
-    /* Release 0.2.0 ignores --ec and --compression with show. */
-    return !is_set && !is_add && sets_any(o) &&
-                   (strcmp(verb, "show") != 0 || !sets_storage(o))
+    return o->versions && !o->force
                ? err_set(err, ERR_BAD_INPUT,
-                         "%s: only add and set take settings", verb)
+                         "--versions: works only with rm --force")
                : 0;
 }
 

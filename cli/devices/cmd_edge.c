@@ -761,7 +761,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const char *verb = argv[1];
 
     if (unseal_refuse_identities(&o->recipient, err) != 0 ||
-        edge_gather_check(o, verb, err) != 0) {
+        edge_gather_check(o, err) != 0) {
         return ERR_BAD_INPUT;
     }
     if (o->merge != NULL &&
@@ -867,10 +867,6 @@ const struct cli_command cli_edge = {
     "delivers each exactly once. The server must run with --tls auto.",
     table,
     CLI_ACT(act, struct edge_options, 1, 3),
-    CLI_CONTRADICTIONS("rm --all", "rm --set", "rm --merge", "move --merge",
-                       "move --write-only", "policy --write-only",
-                       "rm --release", "rm --id", "rm --since", "rm --until",
-                       "revoke --id", "fetches --cancel"),
     CLI_OTHER_NAMES("limit", "uses"),
     .verbs = verbs,
 };

@@ -54,7 +54,7 @@ static size_t write_rules(const struct config_list *prefixes,
     return added;
 }
 
-int edge_gather_check(const struct edge_options *o, const char *verb,
+int edge_gather_check(const struct edge_options *o, 
                       struct err *err)
 {
     struct edge_policy policy;
@@ -64,11 +64,6 @@ int edge_gather_check(const struct edge_options *o, const char *verb,
 
     if (o->gather.count == 0) {
         return 0;
-    }
-    if (strcmp(verb, "enroll") != 0) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--gather applies only to enroll; otherwise add a "
-                       "gather rule with godwit edge policy --merge");
     }
     w = json_write_start(&text);
     write_rules(&o->gather, NULL, &w);

@@ -8,9 +8,9 @@
 struct edge_options;
 struct err;
 
-/* Returns ERR_BAD_INPUT if the option is invalid, or does not apply to @verb.
- * It asks no server, so a mistake changes nothing. */
-int edge_gather_check(const struct edge_options *o, const char *verb,
+/* Returns ERR_BAD_INPUT if the option is invalid. It asks no server, so a
+ * mistake changes nothing. */
+int edge_gather_check(const struct edge_options *o,
                       struct err *err);
 /* Adds the rules to the policy of @device, or of --group if @device is NULL.
  * The policy keeps its other rules and settings. */

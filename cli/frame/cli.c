@@ -11,7 +11,6 @@
 #include "base/files/folder_lock.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
-#include "base/names.h"
 #include "base/settings/config_slips.h"
 #include "base/settings/spelling.h"
 #include "base/text.h"
@@ -19,7 +18,6 @@
 #include "cli/frame/slips.h"
 #include "cli/frame/syntax.h"
 #include "cli/frame/verbs.h"
-#include "cli/frame/warnings.h"
 #include "client/credentials.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
@@ -92,43 +90,6 @@ static int check_strays(const struct cli_command *c, char **argv, int rest,
                              "unknown option %s: did you mean --%s?", argv[i],
                              near.meant)
                    : err_set(err, ERR_BAD_INPUT, "unknown option %s", argv[i]);
-    }
-    return 0;
-}
-
-/* Is it a flag, a text or a list that has no default, and was given? */
-static bool is_given(const struct config_row *r, const char *options)
-{
-    const void *value = options + r->offset;
-
-    if (r->deflt != NULL) {
-        return false;
-    }
-    if (r->type == CONFIG_STRING || r->type == CONFIG_LIST) {
-        return *(void *const *)value != NULL;
-    }
-    return r->type == CONFIG_BOOL && *(const bool *)value;
-}
-
-static int check_contradictions(const struct cli_command *c,
-                                const char *options, const char *verb,
-                                struct err *err)
-{
-    if (c->contradictions == NULL) {
-        return 0;
-    }
-    for (const struct config_row *r = c->table; r->key != NULL; r++) {
-        char *use = mem_printf("%s --%s", verb, r->key);
-        bool contradicts = names_have(c->contradictions, use);
-        free(use);
-        if (contradicts && is_given(r, options)) {
-            char *verbs = syntax_verbs_of(r);
-            int rc = err_set(err, ERR_BAD_INPUT, "--%s: works only with %s",
-                             r->key, verbs);
-
-            free(verbs);
-            return rc;
-        }
     }
     return 0;
 }
@@ -211,8 +172,8 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
               int rest_min, int rest_max, int *rest, int *code)
 {
     bool ended = false; /* by "--": then all that is left are names */
-    struct buf warnings = {0};
-    struct err err = {{0}};
+    struct err err = {{0}}, misplaced = {{0}};
+    bool options_fit;
 
     if (cli_wants_help(argc, argv)) {
         help_print(c, syntax_find_verb(c, argv + 1, argc - 1));
@@ -230,24 +191,22 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
         }
     }
     /* Reading the options removes them from @argv. */
-    syntax_warnings(c, argv + 1, argc - 1, &warnings);
+    options_fit = syntax_check_options(c, argv + 1, argc - 1, &misplaced) == 0;
     config_init(c->table, options);
     if (slips_check_options(c, argv + 1, argc - 1, &err) != 0 ||
         cli_flags(c, options, argc, argv, rest, &err) != 0 ||
         (!ended && check_strays(c, argv, *rest, &err) != 0) ||
-        respell(c, argv + 1, *rest, &err) != 0 ||
-        (*rest > 0 && check_contradictions(c, options, argv[1], &err) != 0)) {
+        respell(c, argv + 1, *rest, &err) != 0) {
         fprintf(stderr, "godwit %s: %s\n", c->name, err.text);
+    } else if (!options_fit) {
+        fprintf(stderr, "godwit %s: %s\n", c->name, misplaced.text);
     } else if (*rest < rest_min || *rest > rest_max) {
         fprintf(stderr, "godwit %s: too %s arguments\n", c->name,
                 *rest < rest_min ? "few" : "many");
         help_print_forms(stderr, c);
     } else {
-        warnings_show_lines(&warnings);
-        buf_free(&warnings);
         return true;
     }
-    buf_free(&warnings);
     fprintf(stderr, "Try: godwit %s --help\n", c->name);
     config_free(c->table, options);
     *code = CLI_USAGE;

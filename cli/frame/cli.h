@@ -49,14 +49,8 @@ struct cli_command {
     const char *unlisted;
     /* Pairs of another name for an option and its key, ending in NULL. */
     const char *const *other_names;
-    /* A subcommand ignores the options of others, unless it would then do more
-     * than the line says. These are such cases, like "rm --detach", ending in
-     * NULL. */
-    const char *const *contradictions;
 };
 
-#define CLI_CONTRADICTIONS(...) \
-    .contradictions = ((const char *const[]){__VA_ARGS__, NULL})
 #define CLI_OTHER_NAMES(...) \
     .other_names = ((const char *const[]){__VA_ARGS__, NULL})
 

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/verbs.h"
@@ -186,43 +187,50 @@ const struct config_row *syntax_option(const struct cli_command *c,
     return row;
 }
 
-static void warn_of_option(const struct cli_command *c,
-                           const struct cli_verb *v,
-                           const struct config_row *option, struct buf *lines)
+[[nodiscard]] static int check_option(const struct cli_command *c,
+                                      const struct cli_verb *v,
+                                      const struct config_row *option,
+                                      struct err *err)
 {
     char name[SYNTAX_NAME_SIZE];
     char *meaning = syntax_meaning(c, v, option);
+
+    if (meaning != nullptr) {
+        free(meaning);
+        return 0;
+    }
+
     char *verbs = syntax_verbs_of(option);
 
-    if (meaning == NULL) {
-        buf_printf(lines, "--%s is not an option of %s%s%s%s%s\n", option->key,
-                   c->name, v != NULL ? " " : "",
-                   v != NULL ? syntax_verb_name(v, name) : "",
-                   verbs[0] != '\0' ? "; it belongs to " : "", verbs);
-    }
+    err_set(err, ERR_BAD_INPUT, "--%s is not an option of %s%s%s%s%s",
+            option->key, c->name, v != nullptr ? " " : "",
+            v != nullptr ? syntax_verb_name(v, name) : "",
+            verbs[0] != '\0' ? "; it belongs to " : "", verbs);
     free(verbs);
-    free(meaning);
+    return ERR_BAD_INPUT;
 }
 
-void syntax_warnings(const struct cli_command *c, char *const *words, int count,
-                     struct buf *lines)
+int syntax_check_options(const struct cli_command *c, char *const *words,
+                         int count, struct err *err)
 {
-    const struct cli_verb *v;
-
-    if (c->verbs == NULL) {
-        return;
+    if (c->verbs == nullptr) {
+        return 0;
     }
-    v = syntax_find_verb(c, words, count);
-    if (v == NULL && c->usage == NULL) {
-        return; /* the command says what is wrong with its verb */
+
+    const struct cli_verb *v = syntax_find_verb(c, words, count);
+
+    if (v == nullptr && c->usage == nullptr) {
+        return 0; /* the command says what is wrong with its verb */
     }
     for (int i = 0; i < count && strcmp(words[i], "--") != 0; i++) {
-        const struct config_row *option =
-            text_starts(words[i], "--") ? syntax_option(c, words[i] + 2) : NULL;
+        const struct config_row *option = text_starts(words[i], "--")
+                                              ? syntax_option(c, words[i] + 2)
+                                              : nullptr;
 
-        if (option != NULL) {
-            warn_of_option(c, v, option, lines);
+        if (option != nullptr && check_option(c, v, option, err) != 0) {
+            return ERR_BAD_INPUT;
         }
         i += takes_next_word(c, words[i]);
     }
+    return 0;
 }

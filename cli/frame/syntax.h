@@ -1,8 +1,7 @@
 /* syntax.h: a command's verbs, and the options that belong to each.
  *
  * The help, the man page, completion and the reference all ask here. A verb
- * accepts the options of the others, as scripts may rely on, but with a
- * warning.
+ * refuses the options of the others.
  *
  * In a command with verbs, an option's help has a line for each meaning, which
  * begins with the verbs that it holds for:
@@ -22,7 +21,7 @@
 
 #include "cli/frame/cli.h"
 
-struct buf;
+struct err;
 
 #define SYNTAX_NAME_SIZE 32
 
@@ -62,9 +61,10 @@ char *syntax_meaning(const struct cli_command *c, const struct cli_verb *v,
  * The caller frees them. */
 char *syntax_verbs_of(const struct config_row *option);
 
-/* Appends a line for each option among the @count @words after the command's
- * name that means nothing with the verb that they select. */
-void syntax_warnings(const struct cli_command *c, char *const *words, int count,
-                     struct buf *lines);
+/* Returns ERR_BAD_INPUT if an option among the @count @words after the
+ * command's name means nothing with the verb that they select. */
+[[nodiscard]] int syntax_check_options(const struct cli_command *c,
+                                       char *const *words, int count,
+                                       struct err *err);
 
 #endif

@@ -349,47 +349,15 @@ static int add_link(const struct options *o, struct s3_client *client,
     return rc;
 }
 
-/* rm ends the whole link, so a @prefix must cover all that is replicated. */
-static int check_whole_link(struct s3_client *client, const char *bucket,
-                            const char *prefix, struct err *err)
-{
-    struct s3_replication link = {.count = 0};
-    struct buf value = {0};
-    char *xml = NULL;
-    int rc = s3_client_get_document(client, bucket, "replication", &xml, err);
-    bool whole = rc == 0 &&
-                 s3_replication_judge(xml, strlen(xml), &value, err) == S3_OK &&
-                 s3_replication_read(value.data, value.len, &link);
-
-    for (size_t i = 0; i < link.count && whole; i++) {
-        whole = text_starts(link.rules[i].prefix, prefix);
-    }
-    if (rc == 0 && !whole) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "--prefix: the link also replicates other keys, and rm "
-                     "would end all of it");
-    }
-    s3_replication_free(&link);
-    buf_free(&value);
-    free(xml);
-    return rc == ERR_NOT_FOUND ? 0 : rc;
-}
-
 static int remove_link(const struct options *o, struct s3_client *client,
                        const char *bucket, struct err *err)
 {
     const struct s3_put p = {.bucket = bucket};
     struct http_response response = {0};
     const char *kept;
-    int rc = o->prefix != NULL
-                 ? check_whole_link(client, bucket, o->prefix, err)
-                 : 0;
+    int rc = s3_client_call(client, "DELETE", &p, STRINGS("replication", NULL),
+                            &response, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = s3_client_call(client, "DELETE", &p, STRINGS("replication", NULL),
-                        &response, err);
     kept = rc == 0 ? http_response_header(&response, REPLICA_WAY_BACK_HEADER)
                    : NULL;
     if (kept != NULL) {

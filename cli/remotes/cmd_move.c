@@ -129,39 +129,18 @@ static int verify(const struct move_options *o, const char *path,
     return rc;
 }
 
-/* @verb is "" for an import of users. */
-static int check_options(const struct move_options *o, const char *verb,
-                         struct err *err)
+static int check_options(const struct move_options *o, struct err *err)
 {
-    const bool is_all = strcmp(verb, "all") == 0;
-    const bool starts = is_all || strcmp(verb, "start") == 0;
-    const bool cuts_over = is_all || strcmp(verb, "cutover") == 0;
     const bool imports = o->users != NULL;
     const struct {
         bool is_refused;
         const char *why;
     } rows[] = {
-        {o->check && !imports && !is_all, "--check requires --users or all"},
         {o->root_keys && !imports, "--root-keys requires --users"},
         {o->source != NULL && !imports, "--source requires --users"},
         {o->skip_removed && !imports, "--skip-removed requires --users"},
-        {o->policies && !imports, "--policies requires --users"},
-        {o->allows_wider && !imports && !cuts_over,
-         "--allow-wider-access requires --users or cutover"},
-        {o->frozen && !cuts_over, "--frozen requires cutover or all"},
-        {o->force && is_all,
-         "--force: a whole migration cannot be forced; force the step that "
-         "fails, and then run godwit move all again"},
-        {o->force && cuts_over,
-         "--force: a cut-over cannot be forced; use godwit move switch "
-         "--force"},
-        {o->keep_key && !starts, "--keep-key requires start or all"},
-        {o->rate != NULL && !starts, "--rate requires start or all"},
-        {o->remote_ca != NULL && !starts, "--remote-ca requires start or all"},
         {o->remote_ca != NULL && o->check,
          "--remote-ca changes the remote, which --check must not"},
-        {o->rules && !starts, "--rules requires start or all"},
-        {o->no_events && !starts, "--no-events requires start or all"},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -241,7 +220,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
                        "expected start|status|cutover|switch|prove|end REMOTE "
                        "[BUCKET ...] | verify FILE | --users DIR | all REMOTE");
     }
-    rc = check_options(o, step.action, err);
+    rc = check_options(o, err);
     if (rc == 0) {
         rc = read_rate(o, err);
     }

@@ -225,7 +225,6 @@ const struct cli_command cli_remote = {
     "destination arn:aws:s3:NAME::BUCKET.",
     table,
     CLI_ACT(act, struct options, 1, 2),
-    CLI_CONTRADICTIONS("rm --users"),
     CLI_OTHER_NAMES("secret-file", "secret-key-file"),
     .verbs = verbs,
 };

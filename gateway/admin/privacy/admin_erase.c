@@ -14,7 +14,6 @@
 #include "crypto/jws.h"
 #include "crypto/prim.h"
 #include "crypto/sign.h"
-#include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/admin_query.h"
 #include "gateway/admin/privacy/erase_dry_run.h"

@@ -135,36 +135,27 @@ def test_an_option_of_another_subcommand_is_refused(server, tmp):
     server.cli("user", "add", "twin", "--access-key", "TWINKEY", "--secret-key", "twin-secret-key")
     server.cli("user", "add", "twin", "--account", "root")
     server.cli("group", "add", "twins")
-    for line, why in (("user rm twin --account root", "--account: works only with add"),
-                      ("user rm /twin --detach readonly", "works only with policy"),
-                      ("account remove twin --policy readonly", "works only with add"),
-                      ("key rm TWINKEY --old-for 7d", "works only with rotate"),
-                      ("group rm twins --clear", "works only with policy"),
+    for line, why in (("user rm twin --account root", "--account is not an option of user rm; it belongs to add"),
+                      ("user rm /twin --detach readonly", "--detach is not an option of user rm"),
+                      ("account remove twin --policy readonly", "--policy is not an option of account rm"),
+                      ("key ls twin --old-for 7d", "--old-for is not an option of key ls"),
                       ("group add twins twin --policy readonly", "either USER or --policy"),
-                      (f"audit export {tmp}/log --bucket pay", "works only with ls"),
-                      ("audit level none --user twin", "works only with ls"),
-                      ("user rm /twin --account twin", "works only with add"),
-                      ("provider rm corp --user twin", "works only with map"),
-                      ("event target rm hook --users twin", "works only with target add"),
-                      ("edge rm gate --all", "works only with policy"),
-                      ("erase cancel 1 --dry-run", "has no --dry-run")):
+                      (f"audit export {tmp}/log --keys hashed", "--keys is not an option of audit export"),
+                      ("audit --since=1h verify", "--since is not an option of audit verify"),
+                      ("bucket show twins --ec 1+0", "--ec is not an option of bucket show"),
+                      ("event target rm hook --users twin", "it belongs to target add"),
+                      ("edge policy --all --share 5", "--share is not an option of edge policy"),
+                      ("edge enroll gate --limit 1 --set x", "--set is not an option of edge enroll"),
+                      ("edge rm gate --limit 1", "--uses is not an option of edge rm"),
+                      ("link rm twins --prefix a/", "--prefix is not an option of link rm"),
+                      ("move --users export --frozen", "--frozen is not an option of move;"),
+                      ("erase list --no-recursive", "--recursive is not an option of erase ls"),
+                      ("erase cancel 1 --dry-run", "--dry-run is not an option of erase cancel")):
         refused = said(server, *line.split(), check=False)
-        assert refused.returncode == 2 and why in refused.stderr, line
-    assert "TWINKEY" in said(server, "key", "ls", "twin", "--old-for", "7d").stdout
-
-
-def test_an_option_that_contradicts_nothing_is_accepted(server):
-    for line in ("account add shop", "user add eve --account shop",
-                 "user show shop/eve --account shop",
-                 "user policy eve --account shop --policy readonly",
-                 "user rm shop/eve --account shop",
-                 "user add eve --account root --access-key FIRSTKEY --secret-key first-secret-key",
-                 "key rotate FIRSTKEY --access-key SECONDKEY --secret-key second-secret-key",
-                 "key rm SECONDKEY --access-key SECONDKEY", "user rm /eve --account root",
-                 "group add readers --policy readonly", "group add readers shop --policy readonly",
-                 "audit verify --since 1h"):
-        server.cli(*line.split())
-    assert "/eve" not in said(server, "user", "ls").stdout
+        assert refused.returncode == 2 and why in refused.stderr, (line, refused.stderr)
+    assert "TWINKEY" in said(server, "key", "ls", "twin").stdout
+    for line in "audit ls --since 1h --json", "audit ls --user keep", "erase ls --json":
+        assert said(server, *line.split()).stderr == ""
 
 
 def test_no_colleague_is_called_root(server):

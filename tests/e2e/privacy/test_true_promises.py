@@ -3,10 +3,8 @@
 Method: rules that overlap each other or the bucket's settings, and options that select nothing."""
 import json
 import signal
-import subprocess
 
 from rig.access.rotation import NEW, credentials_file
-from rig.server import GODWIT
 from rig.util import eventually
 
 
@@ -33,34 +31,6 @@ def test_a_search_by_time_finds_entries_that_are_signed(server, s3):
         page = server.raw().request("GET", path="/-/audit", query={"since": str(change["time_ms"])})
         assert change in map(json.loads, page.body.splitlines())
     assert len(changes) >= 3
-
-
-def test_plain_keys_never_pass_for_hashed(make_server, tmp):
-    s = make_server()
-    said(s, "audit", "level", "writes", "--keys", "hashed")
-    s.client().create_bucket(Bucket="files")
-    s.client().put_object(Bucket="files", Key="ann", Body=b"x")
-    done = said(s, "audit", "export", "-", "--keys", "hashed")
-    assert "--keys is not an option of audit export; it belongs to level" in done.stderr
-    assert "intact" in subprocess.check_output([GODWIT, "audit", "verify", "-"], input=done.stdout, text=True)
-
-    said(s, "audit", "level", "--keys", "plain")
-    s.client().put_object(Bucket="files", Key="bob-miller", Body=b"x")
-    assert "bob-miller" in said(s, "audit", "export", "-", "--keys", "plain").stdout
-    for words in ("export", "-"), ("export", f"{tmp}/log"), ("ls",):
-        refused = said(s, "audit", *words, "--keys", "hashed", check=False)
-        assert refused.returncode == 2 and "has a plain key" in refused.stderr
-        assert "bob-miller" not in refused.stdout
-
-
-def test_an_option_of_another_verb_gets_a_warning(server):
-    for line, warning in (("audit ls --keep 30d", "--keep is not an option of audit ls"),
-                          ("audit --since=1h verify", "--since is not an option of audit verify"),
-                          ("erase list --no-recursive", "--recursive is not an option of erase ls"),
-                          ("token ls --uses 3", "--uses is not an option of token ls; it belongs to add")):
-        assert f"warning: {warning}" in said(server, *line.split(), check=False).stderr
-    for line in "audit ls --since 1h --json", "audit ls --user keep", "erase ls --json":
-        assert said(server, *line.split()).stderr == ""
 
 
 def test_a_delete_marker_displaces_no_version(server, s3, bucket, tmp):

@@ -619,7 +619,7 @@ def test_a_rate_holds_for_all_transfers_and_can_be_changed(from_fake):
     move("start", "--rate", "1GiB")
     move.fetch()
     assert move.prove("--bytes") == {"equal": 20}
-    assert "requires start" in move("end", "--rate", "1", ok=False)
+    assert "--rate is not an option of move end" in move("end", "--rate", "1", ok=False)
 
 
 def test_a_move_with_a_rate_lets_others_have_their_turn(from_godwit):

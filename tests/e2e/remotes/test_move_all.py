@@ -145,7 +145,7 @@ def test_it_stops_at_a_failure_and_says_what_to_do(old, move):
     def count(**usage):
         old.admin["datausageinfo"] = {"lastUpdate": "2099-01-01T00:00:00Z", "bucketsUsageInfo": {"photos": usage}}
 
-    assert "cannot be forced" in move_all(move, "--force", ok=False)
+    assert "--force is not an option of move all" in move_all(move, "--force", ok=False)
     count(size=1 << 50)
     assert "until you free space" in move_all(move, *export(move.folder), ok=False)
     assert "ann" not in move.new.cli("user", "ls", text=True).stdout

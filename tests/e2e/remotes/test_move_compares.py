@@ -58,7 +58,7 @@ def test_only_the_writes_of_clients_raise_events_with_no_events(old, move, heard
     old.put("parts", b"123456", parts=2)
     old.put("hidden", None)
     gone = old.put("gone", b"1")
-    assert "--no-events requires start" in move("status", "--no-events", ok=False)
+    assert "--no-events is not an option of move status" in move("status", "--no-events", ok=False)
     assert "--no-events" not in move("start", "--no-events")
     move.look()
     old.remove(gone)

@@ -255,15 +255,6 @@ def test_an_explicit_command_fills_a_new_bucket_of_the_same_store(remote, comman
     wait(lambda: remote.keys(remote.there) == ["first"])
 
 
-def test_link_rm_takes_the_options_of_its_link(remote):
-    remote.add(remote.here, remote.there)
-    options = "--prefix", "a/", "--removals"
-    remote.cli("link", "add", remote.name, remote.name, *options)
-    assert "other keys" in remote.refusal("link", "rm", remote.name, "--prefix", "a/b/")
-    remote.cli("link", "rm", remote.name, *options)
-    remote.cli("remote", "rm", remote.name, "--accept", "ids,times")
-
-
 def test_those_commands_accept_no_other_store(remote):
     remote.link()
     remote.create(remote.other)

@@ -183,7 +183,7 @@ def test_an_account_has_one_limit_for_its_buckets(store):
     ("set account/root --requests 5/h", "such as 500/s"),
     ("set account/root --warn-at 101%", "1 to 100 percent"),
     ("set account/root --warn-at 80%", "requires a limit"),
-    ("rm account/root --bytes 1", "works only with set"),
+    ("rm account/root --bytes 1", "is not an option of limit rm"),
 ])
 def test_bad_input_is_named(store, words, says):
     done = store.cli("limit", *words.split(), check=False)
