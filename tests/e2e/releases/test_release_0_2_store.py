@@ -11,3 +11,13 @@ CLOCK = "2026-12-26T19:23:00Z"  # shortly after the archive was made, so nothing
 
 class TestStores(stored.Stores):
     release = V0_2
+
+    def test_status_names_an_account_whose_kind_was_not_recorded(self, estate):
+        def undecided():
+            return estate.status("one")["undecided_accounts"]["names"].split(", ")
+
+        estate.cli("one", "user policy lab --policy readonly")
+        assert "lab" in undecided()
+        assert "ACCOUNTS " in estate.attempt("one", "status").stdout
+        estate.cli("one", "account kind lab tenant")
+        assert "lab" not in undecided()
