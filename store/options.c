@@ -39,8 +39,6 @@ const struct config_row server_table[] = {
         "serves S3, /-/live, /-/ready and devices."),
     ROW("minio-admin", BOOL, minio_admin, NULL, 0, 0, NULL,
         "Serve MinIO's admin API, which `mc admin` uses."),
-    ROW("minio-policies", BOOL, minio_policies, NULL, 0, 0, NULL,
-        "Under the name `minio`, read new policies as MinIO does."),
     ROW("ignore-public-acls", BOOL, ignore_public_acls, NULL, 0, 0, NULL,
         "Let no ACL make a bucket or object public, as in MinIO. Give it to "
         "every server."),
@@ -368,10 +366,6 @@ int options_check(const struct server_options *o, struct err *err)
         (o->cluster != NULL || o->admin_listen != NULL)) {
         return err_set(err, ERR_BAD_INPUT,
                        "cluster and admin-listen: need `godwit server`");
-    }
-    if (o->minio_policies && o->minio.volumes.count == 0) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "minio-policies: works only under the name minio");
     }
     if (root_source_check(o, err) != 0) {
         return ERR_BAD_INPUT;

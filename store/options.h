@@ -26,7 +26,7 @@ struct server_options {
     char *data;
     char *listen;
     char *admin_listen;
-    bool minio_admin, minio_policies;
+    bool minio_admin;
     bool ignore_public_acls;
     struct minio_habits minio;
     bool accept_new_drives;

@@ -344,16 +344,13 @@ int policy_lint_for_minio(const struct request *r,
 {
     struct err found = {{0}};
 
-    if (r->store->options->minio_policies) {
+    if (dialect_is_minio(r)) {
         return minio_policy_refuse_misspelt(policy, err);
     }
     if (minio_policy_refuse_misspelt(policy, &found) != 0) {
         log_line(LOG_WARN, "a new policy has a name that may be misspelt",
                  "err", found.text, "todo",
-                 dialect_is_minio(r)
-                     ? "correct it; to refuse such policies, add "
-                       "--minio-policies to GODWIT_OPTIONS"
-                     : "correct it, because a misspelt Deny denies nothing",
+                 "correct it, because a misspelt Deny denies nothing",
                  NULL);
     }
     return 0;

@@ -24,8 +24,8 @@ void policy_lint(const void *p, size_t len, policy_lint_fn *fn, void *arg);
 /* Adds the header x-godwit-warning, with the first idle thing, to the reply. */
 void policy_lint_reply(struct request *r, const void *p, size_t len);
 
-/* Looks for misspelt names in a new @policy that was written for MinIO. With
- * --minio-policies it returns ERR_BAD_INPUT for one. Otherwise it warns in the
+/* Looks for misspelt names in a new @policy that was written for MinIO. Under
+ * the name minio it returns ERR_BAD_INPUT for one. Otherwise it warns in the
  * log, because mc shows no header. */
 int policy_lint_for_minio(const struct request *r,
                           const struct json_node *policy, struct err *err);

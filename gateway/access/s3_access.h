@@ -111,7 +111,7 @@ bool s3_require_acl(struct request *r);
 /* Returns true if the request is to be served as if it had no ACL. That is so
  * under the name minio with --ignore-public-acls, for a public ACL that the
  * caller may not set on the new bucket or object @e, or where ACLs are
- * disabled. With --minio-policies it is so for every anonymous upload. @b is
+ * disabled. Under that name it is so for every anonymous upload. @b is
  * NULL for a bucket. */
 bool s3_drops_acl(struct request *r, const struct access_bucket *b,
                   const struct s3_effect *e);

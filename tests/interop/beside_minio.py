@@ -26,9 +26,9 @@ def variables(receiver):
     return {f"MINIO_NOTIFY_WEBHOOK_{name}_{scenes.HOOK}": value for name, value in settings.items()}
 
 
-def play(port, receiver, is_real=False, played=scenes.SCENES):
+def play(port, receiver, is_real=False):
     store = answers.Store(port, other_stores.KEYS, receiver, is_real)
-    for scene in played:
+    for scene in scenes.SCENES:
         scene(store)
     receiver.stop()
     return store
@@ -42,13 +42,13 @@ def ask_minio():
         return play(int(minio.url.rpartition(":")[2]), receiver, is_real=True)
 
 
-def ask_godwit(options="", played=scenes.SCENES):
+def ask_godwit():
     receiver = Receiver()
     keys = dict(zip(("MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"), other_stores.KEYS))
     with tempfile.TemporaryDirectory() as folder:
-        server = Minio(pathlib.Path(folder), f"{folder}/volume", env=keys | variables(receiver) | {"GODWIT_OPTIONS": options})
+        server = Minio(pathlib.Path(folder), f"{folder}/volume", env=keys | variables(receiver))
         try:
-            return play(server.port, receiver, played=played)
+            return play(server.port, receiver)
         finally:
             server.close()
 
@@ -61,9 +61,6 @@ def main():
     minio, godwit = ask_minio(), ask_godwit()
     found = list(answers.differences(minio, godwit))
     unlisted, stale = listed.judge(found)
-    alike = ask_godwit("--minio-policies", [scenes.meanings_of_policies])
-    unlisted += [f"with --minio-policies, {name}: {minio.notes[name]} -> {facts}"
-                 for name, facts in alike.notes.items() if facts != minio.notes[name]]
     for line in unlisted:
         print("Not listed:", line)
     for pattern in stale:

@@ -15,6 +15,7 @@
 #include "gateway/access/sts/sts_form.h"
 #include "gateway/access/sts/sts_person.h"
 #include "gateway/access/sts/sts_web.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
 #include "policy/iam_check.h"
@@ -97,7 +98,7 @@ static void put_role(struct buf *b, const struct access_user *u,
 
 /* ---- the actions ---- */
 
-/* With --minio-policies, session_find will translate the policy. */
+/* Under the name minio, session_find will translate the policy. */
 static int check_for_minio(const struct request *r, const struct sts_form *f,
                            struct err *err)
 {
@@ -125,7 +126,7 @@ static bool check_policy(struct request *r, const struct sts_form *f)
     if (f->policy_len == 0) {
         return true;
     }
-    rc = r->store->options->minio_policies
+    rc = dialect_is_minio(r)
              ? check_for_minio(r, f, &err)
              : iam_check(IAM_IDENTITY, f->policy, f->policy_len, &err);
     return rc == 0 ||

@@ -122,25 +122,7 @@ static int read_policy(const struct request *r, const struct meta_config *there,
     return text->len > 0 ? compile(r, there, text, out, err) : 0;
 }
 
-static void warn_of_denies(const struct request *r,
-                           const struct json_node *policy)
-{
-    IAM_EACH_STATEMENT (s, policy) {
-        if (iam_statement_denies(s)) {
-            log_line(LOG_WARN,
-                     "unlike in MinIO, a bucket policy's Deny binds users too, "
-                     "and covers versions only if it names their actions",
-                     "bucket", r->bucket, "todo",
-                     "for MinIO's meaning, add --minio-policies to "
-                     "GODWIT_OPTIONS and set the policy again",
-                     NULL);
-            return;
-        }
-    }
-}
-
-/* With --minio-policies, writes the translation of the valid policy @text to
- * @out. Otherwise it only warns of what MinIO would read differently. */
+/* Writes the translation of the valid policy @text to @out. */
 static int read_for_minio(const struct request *r, const struct buf *text,
                           struct buf *out, struct err *err)
 {
@@ -150,11 +132,7 @@ static int read_for_minio(const struct request *r, const struct buf *text,
     if (rc != 0) {
         return rc;
     }
-    if (r->store->options->minio_policies) {
-        rc = minio_original_keep(json_tree_root(tree), r->bucket, out, err);
-    } else {
-        warn_of_denies(r, json_tree_root(tree));
-    }
+    rc = minio_original_keep(json_tree_root(tree), r->bucket, out, err);
     if (rc == 0) {
         rc = policy_lint_for_minio(r, json_tree_root(tree), err);
     }
@@ -162,13 +140,13 @@ static int read_for_minio(const struct request *r, const struct buf *text,
     return rc;
 }
 
-/* Replaces @text and *@policy where they have MinIO's meaning: wholly with
- * --minio-policies, and else in what mc was shown and now writes back. */
+/* Replaces @text and *@policy where they have MinIO's meaning: wholly under
+ * the name minio, and else in what mc was shown and now writes back. */
 static int translate(const struct request *r, const struct meta_config *there,
                      struct buf *text, struct iam_policy **policy,
                      struct err *err)
 {
-    bool wholly = r->store->options->minio_policies;
+    bool wholly = dialect_is_minio(r);
     struct buf translated = {0};
     int rc = 0;
 
@@ -176,10 +154,9 @@ static int translate(const struct request *r, const struct meta_config *there,
         (wholly && minio_original_is_translation(text->data, text->len))) {
         return 0;
     }
-    if (dialect_is_minio(r)) {
+    if (wholly) {
         rc = read_for_minio(r, text, &translated, err);
-    }
-    if (rc == 0 && !wholly && dialect_is_mc(r)) {
+    } else if (dialect_is_mc(r)) {
         rc = minio_view_merge(r->bucket, there->value, there->len, text,
                               &translated, err);
     }
@@ -269,7 +246,7 @@ static void show_status(struct request *r, const struct meta_config *c)
 /* Returns false if the caller is to see the policy @c as it is stored. */
 static bool show_untranslated(struct request *r, const struct meta_config *c)
 {
-    bool wholly = r->store->options->minio_policies;
+    bool wholly = dialect_is_minio(r);
 
     if (wholly &&
         minio_original_show(r->bucket, c->value, c->len, &r->reply_body)) {

@@ -151,11 +151,11 @@ def test_what_godwit_lacks_is_refused_by_its_cause(store):
     assert (metrics.code, b"/-/metrics" in metrics.body) == ("NoSuchBucket", store.as_minio)
 
 
-def test_without_the_option_the_log_warns_of_what_minio_reads_otherwise(store):
-    Admin(store, *store.root.keys)("PUT", "add-canned-policy", scenes.policy(("s3:DeleteObjects", "app/*"), Effect="Deny"), name="slip")
-    store.root(None, "PUT", "blocked?policy", json.dumps(scenes.policy(("s3:DeleteObject", "blocked/*"), Effect="Deny", Principal="*")))
-    log = store.server.log(10000)
-    assert "s3:DeleteObjects" in log and ("Deny binds users too" in log) == store.as_minio
+def test_a_misspelt_deny_is_refused_under_its_name_and_logged_otherwise(store):
+    misspelt = scenes.policy(("s3:DeleteObjects", "app/*"), Effect="Deny")
+    reply = Admin(store, *store.root.keys).send("PUT", "add-canned-policy", misspelt, name="slip")
+    assert reply.status == (400 if store.as_minio else 200)
+    assert "s3:DeleteObjects" in (reply.body.decode() if store.as_minio else store.server.log(10000))
 
 
 def session_of(store, document):
@@ -217,12 +217,12 @@ def test_a_secret_may_be_a_phrase(store, secret, fits):
 @pytest.fixture(scope="module")
 def alike(tmp_path_factory):
     top = tmp_path_factory.mktemp("alike")
-    server = Minio(top, top / "data", env=KEYS | {"GODWIT_OPTIONS": "--minio-policies"})
+    server = Minio(top, top / "data", env=KEYS)
     yield answers.Store(server.port, server.credentials)
     server.close()
 
 
-def test_with_the_option_a_bucket_policy_has_minios_meaning(alike):
+def test_under_its_name_a_bucket_policy_has_minios_meaning(alike):
     scenes.meanings_of_policies(alike)
     assert [facts["answer"] for facts in alike.notes.values()] == ["refused"] * 4 + ["200", "403", "200", "403", "403", "403"]
     shown = alike.root(None, "GET", "meant?policy").body
@@ -230,7 +230,7 @@ def test_with_the_option_a_bucket_policy_has_minios_meaning(alike):
     assert alike.root(None, "GET", "meant?policy").body == shown and b"PrincipalType" not in shown
 
 
-def test_with_the_option_a_bucket_policy_is_edited_by_its_statements(alike):
+def test_under_its_name_a_bucket_policy_is_edited_by_its_statements(alike):
     root, everybody = alike.root, {"Principal": {"AWS": ["*"]}}
     root(None, "PUT", "edited")
     for name in "abc":
@@ -251,11 +251,11 @@ def test_with_the_option_a_bucket_policy_is_edited_by_its_statements(alike):
     assert json.loads(root(None, "GET", "edited?policy").body) == shown
 
 
-def test_with_the_option_a_migration_brings_the_bucket_policy(tmp_path):
+def test_under_its_name_a_migration_brings_the_bucket_policy(tmp_path):
     document = scenes.policy(("s3:GetObject", "photos/*"), ("s3:GetObject", "photos/secret"), Principal="*")
     document["Statement"][1]["Effect"] = "Deny"
     with contextlib.closing(OldStore()) as old, contextlib.closing(
-            Minio(tmp_path, tmp_path / "data", env=KEYS | {"GODWIT_OPTIONS": "--minio-policies"})) as new:
+            Minio(tmp_path, tmp_path / "data", env=KEYS)) as new:
         new.data = str(tmp_path / "data" / ".godwit")
         old.documents["policy"] = json.dumps(document)
         for key in "open", "secret":
@@ -265,7 +265,7 @@ def test_with_the_option_a_migration_brings_the_bucket_policy(tmp_path):
         assert new.raw().get("photos", "secret").status == 200
 
 
-def test_with_the_option_a_session_policy_has_minios_meaning(alike):
+def test_under_its_name_a_session_policy_has_minios_meaning(alike):
     root = alike.root
     root(None, "PUT", "lent")
     root(None, "PUT", "lent/secret/a", "x")
@@ -280,7 +280,7 @@ def test_with_the_option_a_session_policy_has_minios_meaning(alike):
     assert root.sts("misspells", Action="AssumeRole", Policy=misspelt).status == 400
 
 
-def test_with_the_option_an_anonymous_upload_cannot_publish_itself(alike):
+def test_under_its_name_an_anonymous_upload_cannot_publish_itself(alike):
     root, anonymous = alike.root, alike.anonymous
     root(None, "PUT", "drop")
     root(None, "PUT", "drop?policy", json.dumps(scenes.policy(("s3:PutObject", "drop/*"), Principal="*")))
@@ -298,7 +298,7 @@ def test_with_the_option_an_anonymous_upload_cannot_publish_itself(alike):
     ("s3:Delete*", "aws:SourceIp", 200), ("s3:ForceDeleteBucket", "s3:x-amz-storage-class", 200), ("admin:ServerTrace", "aws:SourceIp", 200),
     ("*", "aws:SourceIp", 200), ("kms:CreateKey", "aws:SourceIp", 200), ("s3:Delte*", "aws:SourceIp", 400),
     ("s4:GetObject", "aws:SourceIp", 400), ("admin:CreateUsr", "aws:SourceIp", 400), ("s3:PutObject", "s3:x-amz-storage-clas", 400)])
-def test_with_the_option_only_misspelt_names_are_refused(alike, action, key, status):
+def test_under_its_name_only_misspelt_names_are_refused(alike, action, key, status):
     root = Admin(alike, *alike.root.keys)
     document = scenes.policy((action, "meant/*"), Effect="Deny", Condition={"StringEquals": {key: "x"}})
     assert root.send("PUT", "add-canned-policy", document, name="spelt").status == status

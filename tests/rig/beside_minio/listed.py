@@ -28,20 +28,12 @@ class Difference:
 DIFFERENCES = [
     Difference("an upload with `x-amz-acl: public-read`", "stays private",
                "**is public**, and the log warns at most once an hour. "
-               "Users need the right to set ACLs; **by default, anonymous uploaders do not**", AWS, """
+               "The uploader needs the right to set ACLs", AWS, """
         anonymous gets an object with a public ACL: answer: 403 AccessDenied -> 200
         * puts with the acl public-read: answer: 200 -> 403 AccessDenied"""),
     Difference("a user with the policy `readonly`", "reads objects whose names it knows",
                "**also lists** buckets and objects, and reads settings", "the built-in policies are Godwit's", """
         user lists with readonly: answer: 403 AccessDenied -> 200"""),
-    Difference("a bucket policy, by default", "applies to anonymous callers, and covers versions",
-               "applies to users too; **`?versionId=null` gets around a Deny**", AWS, """
-        * GETs /foreign/public: answer: 403 AccessDenied -> 200
-        root GETs /meant/hidden/a: answer: 200 -> 403
-        anonymous GETs /meant/a?versionId=null: answer: 200 -> 403
-        anonymous DELETEs /meant/keep/a?versionId=null: answer: 403 -> 204"""),
-    Difference("a misspelt Deny, by default", "fails", "**denies nothing**; the log warns", KEPT, """
-        root writes a misspelt *: answer: refused -> accepted"""),
     Difference("AssumeRole by a service account without a policy", "403", "gives a session", KEPT, """
         service assumes a role: answer: 403 AccessDenied -> 200"""),
     Difference("a key with a leading slash", "loses the slash", "keeps it, so `/a` and `a` are two objects", AWS, """

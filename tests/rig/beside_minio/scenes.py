@@ -373,7 +373,6 @@ def scripts_of_mc(s):
 
 @scene
 def meanings_of_policies(s):
-    """With --minio-policies, no answer here may differ."""
     root, anonymous, everybody = s.root, s.anonymous, {"Principal": {"AWS": ["*"]}}
     root(None, "PUT", "meant")
     for key in "a", "keep/a", "hidden/a":
