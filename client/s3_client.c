@@ -126,6 +126,7 @@ int s3_client_error(const char *code, int status)
         {"PreconditionFailed", ERR_PRECONDITION},
         {"InvalidRange", ERR_RANGE},
         {"BadDigest", ERR_MISMATCH},
+        {"XAmzContentChecksumMismatch", ERR_MISMATCH},
         {"XAmzContentSHA256Mismatch", ERR_MISMATCH},
         {"SlowDown", ERR_BUSY},
         {"ConditionalRequestConflict", ERR_BUSY},

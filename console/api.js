@@ -60,6 +60,8 @@ export const all = (node, name) =>
 // The text of the element that a path of names leads to, or "".
 export const text = (node, ...names) =>
   names.reduce((n, name) => all(n, name)[0], node)?.textContent ?? "";
+// The same for a name in a listing with encoding-type=url, where a plus sign is a space.
+export const listedName = (node, field) => decodeURIComponent(text(node, field).replaceAll("+", " "));
 
 const escapes = { "&": "&amp;", "<": "&lt;", ">": "&gt;" };
 export const xml = (name, ...content) => `<${name}>${content.join("")}</${name}>`;

@@ -1,6 +1,6 @@
 // Lists the objects of a bucket, page by page.
 
-import { all, pathOf, s3, send, text } from "./api.js";
+import { all, listedName, pathOf, s3, send, text } from "./api.js";
 import { count } from "./format.js";
 
 /**
@@ -30,17 +30,15 @@ export async function list({ bucket, prefix, deleted, most = PAGE, signal }, aft
     delimiter: deep ? undefined : "/", "encoding-type": "url", "max-keys": deep ? SCAN : most,
     prefix, ...(deleted ? { versions: "", "key-marker": marker, "version-id-marker": version }
       : { "list-type": 2, "continuation-token": after }) } });
-  const name = (/** @type {Element | null} */ node, /** @type {string} */ field) =>
-    decodeURIComponent(text(node, field));
 
   return {
-    folders: all(answer, "CommonPrefixes").map((node) => name(node, "Prefix")),
+    folders: all(answer, "CommonPrefixes").map((node) => listedName(node, "Prefix")),
     objects: (deleted ? all(answer, "DeleteMarker")
       .filter((node) => text(node, "IsLatest") === "true") : all(answer, "Contents"))
-      .map((node) => ({ key: name(node, "Key"), size: Number(text(node, "Size")),
+      .map((node) => ({ key: listedName(node, "Key"), size: Number(text(node, "Size")),
         modified: text(node, "LastModified") })),
     next: text(answer, "IsTruncated") !== "true" ? undefined
-      : deleted ? JSON.stringify([name(answer, "NextKeyMarker"),
+      : deleted ? JSON.stringify([listedName(answer, "NextKeyMarker"),
         text(answer, "NextVersionIdMarker") || undefined])
         : text(answer, "NextContinuationToken"),
   };

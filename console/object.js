@@ -1,7 +1,7 @@
 // One object: its content, details, versions, and where it is stored.
 
-import { adminMaybe, all, deleteObjects, isReachable, linkTo, may, pathOf, s3, secondsLeft, send,
-  text, unchanged, versioningOf, xml, xmlText } from "./api.js";
+import { adminMaybe, all, deleteObjects, isReachable, linkTo, listedName, may, pathOf, s3,
+  secondsLeft, send, text, unchanged, versioningOf, xml, xmlText } from "./api.js";
 import { ask, badge, button, card, changed, choice, command, div, empty, facts, field, h, hint,
   pageOf, panel, para, small, sure, table, told } from "./dom.js";
 import { quoted, size, some, span, time } from "./format.js";
@@ -140,7 +140,7 @@ async function versionsOf(bucket, key, after) {
     "key-marker": after && key, "version-id-marker": after } });
   return [...answer.children].filter((n) =>
     ["Version", "DeleteMarker"].includes(n.localName) &&
-    decodeURIComponent(text(n, "Key")) === key);
+    listedName(n, "Key") === key);
 }
 
 // Takes away all markers that now lie above the newest version. A user who may not delete versions

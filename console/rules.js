@@ -1,6 +1,6 @@
 // The lifecycle rules, CORS rules and tags of a bucket. What a form has no field for is kept.
 
-import { all, parseXml, s3, saveSetting, setting, text, xml, xmlText } from "./api.js";
+import { all, listedName, parseXml, s3, saveSetting, setting, text, xml, xmlText } from "./api.js";
 import { namesIn } from "./bucket_fields.js";
 import { difference, editor, onlyIn } from "./document.js";
 import { badge, check, field, h, hint } from "./dom.js";
@@ -131,7 +131,7 @@ async function countDue(bucket, r) {
       due.checked++;
     }
     due.complete = text(page, "IsTruncated") !== "true";
-    markers = { "key-marker": decodeURIComponent(text(page, "NextKeyMarker")),
+    markers = { "key-marker": listedName(page, "NextKeyMarker"),
       "version-id-marker": text(page, "NextVersionIdMarker") };
   }
   return due;

@@ -782,7 +782,7 @@ bool s3_authorize(struct request *r)
     if (r->op == S3_OP_CreateBucket && r->store->options->minio_admin &&
         strcmp(r->bucket, S3_MINIO_BUCKET) == 0) {
         return reply_refuse(
-            r, S3_InvalidBucketName,
+            r, dialect_error(r, S3_InvalidBucketName, S3_AllAccessDisabled),
             "the name " S3_MINIO_BUCKET
             " is reserved while the server runs with --minio-admin");
     }

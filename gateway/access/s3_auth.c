@@ -65,6 +65,9 @@ static bool refuse(struct request *r, enum sigv4_status status,
                     request_param(r, "AWSAccessKeyId") != NULL;
     enum s3_error e = error_of(status, r->auth.presigned || in_query);
 
+    if (status == SIGV4_UNSIGNED_HEADER) {
+        e = dialect_error(r, e, S3_MinioUnsignedHeader);
+    }
     if (status == SIGV4_MISMATCH && lacks_hash(r) && r->content_length > 0) {
         status = SIGV4_BAD_PAYLOAD; /* it may have signed its body's hash */
     }

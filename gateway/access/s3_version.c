@@ -10,6 +10,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "store/documents/replica_name.h"
@@ -221,7 +222,7 @@ void s3_put_bucket_versioning(struct request *r)
         if (has_object_lock(r)) {
             r->rule = AUDIT_BY_LOCK;
         }
-        reply_error(r, S3_InvalidBucketState,
+        reply_error(r, dialect_error(r, S3_InvalidBucketState, S3_MinioBucketState),
                     "An Object Lock or replication configuration is present "
                     "on this bucket, so the versioning state cannot be "
                     "changed.");

@@ -8,6 +8,7 @@
 #include "base/json/json_write.h"
 #include "base/monitor/alarm.h"
 #include "base/monitor/metrics.h"
+#include "base/text.h"
 #include "base/threads/pool.h"
 #include "cluster/cluster.h"
 #include "erasure/geometry.h"
@@ -33,6 +34,14 @@ void admin_live(struct request *r)
     request_done(r);
 }
 
+/* MinIO's probe asks in this way whether the server may be stopped. It comes
+ * here only under the name minio, where the server is alone. */
+static bool asks_for_maintenance(const struct request *r)
+{
+    return text_starts(r->path, "/minio/health/cluster") &&
+           strcmp(request_param_text(r, "maintenance"), "true") == 0;
+}
+
 /* With ?after=SECONDS, a server says so only when it has served that long since
  * its start. That paces a rolling upgrade which waits for readiness. */
 void admin_ready(struct request *r)
@@ -48,6 +57,12 @@ void admin_ready(struct request *r)
     if (reason == NULL &&
         clock_mono_ms() - r->store->ready_ms < after_s * 1000) {
         reason = "serving, but not yet for that long";
+    }
+    if (reason == NULL && asks_for_maintenance(r)) {
+        reply_typed(r, 412, "text/plain");
+        buf_str(&r->reply_body, "no other server can serve in its place\n");
+        request_done(r);
+        return;
     }
     reply_typed(r, reason == NULL ? 200 : 503, "text/plain");
     buf_printf(&r->reply_body, "%s\n", reason == NULL ? "ready" : reason);

@@ -8,9 +8,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "gateway/http/request.h"
 #include "store/store.h"
+
+/* The limit that MinIO shows in a list of uploads or parts, if none is asked. */
+constexpr uint64_t DIALECT_MINIO_PAGE_MAX = 10000;
 
 /* Returns true if the server was started under the name "minio". */
 static inline bool dialect_is_minio(const struct request *r)
@@ -54,6 +59,31 @@ static inline bool dialect_omits_version(const struct request *r,
                                          const char *text)
 {
     return text != NULL && text[0] == '\0' && dialect_is_minio(r);
+}
+
+/* Chooses between the errors that AWS and MinIO give for the same mistake. */
+static inline enum s3_error dialect_error(const struct request *r,
+                                          enum s3_error aws,
+                                          enum s3_error minio)
+{
+    return dialect_is_minio(r) ? minio : aws;
+}
+
+/* Appends @name as a listing with encoding-type=url has it. MinIO writes a
+ * space as a plus sign. */
+static inline void dialect_encode_name(const struct request *r,
+                                       const char *name, struct buf *out)
+{
+    while (*name != '\0') {
+        const size_t len = strcspn(name, " ");
+
+        text_uri_encode(out, name, len, true);
+        name += len;
+        if (*name == ' ') {
+            buf_str(out, dialect_is_minio(r) ? "+" : "%20");
+            name++;
+        }
+    }
 }
 
 /* MinIO repeats the ETag of a copy or a completed upload in a header. */

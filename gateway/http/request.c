@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/s3/blank_header.h"
 #include "base/text.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/http_loop.h"
 #include "gateway/http/same_bucket.h"
 #include "gateway/http/sts_reply.h"
@@ -460,6 +461,9 @@ void reply_err(struct request *r, int code, const struct err *err)
     } else if (code == ERR_RETAINED) {
         r->rule = AUDIT_BY_LOCK;
         message = "Access Denied because object protected by object lock.";
+        if (r->op == S3_OP_DeleteObject) {
+            e = dialect_error(r, e, S3_InvalidRequest);
+        }
     } else if (code == ERR_POLICY) {
         wants = policy_wants(r);
         message = wants;

@@ -206,12 +206,16 @@ static bool reads_itself(const struct request *r, const struct route *route)
            strcmp(request_param_text(r, "accessKey"), r->auth.access_key) == 0;
 }
 
+static bool names_own_user(const struct request *r, const struct route *route)
+{
+    return dialect_is_minio(r) && route->answer == minio_add_user &&
+           strcmp(request_param_text(r, "accessKey"), r->user->short_name) == 0;
+}
+
 static bool sets_own_password(const struct request *r,
                               const struct route *route)
 {
-    return dialect_is_minio(r) && route->answer == minio_add_user &&
-           is_user_itself(r) &&
-           strcmp(request_param_text(r, "accessKey"), r->auth.access_key) == 0;
+    return is_user_itself(r) && names_own_user(r, route);
 }
 
 /* Returns false if an error reply was sent. */
@@ -285,7 +289,7 @@ static const char *why_not(const struct request *r, bool here)
 
 bool minio_judge(struct request *r, bool here)
 {
-    const char *why = why_not(r, here);
+    const char *why = why_not(r, here), *code = nullptr;
     const struct route *route;
     bool only_own;
 
@@ -307,9 +311,11 @@ bool minio_judge(struct request *r, bool here)
             reply_error(r, S3_MissingContentLength, NULL);
         } else if (authorize(r, route, &only_own)) {
             return true;
+        } else if (!is_user_itself(r) && names_own_user(r, route)) {
+            code = "XMinioInvalidIAMCredentials";
         }
     }
-    reword_error(r, NULL, 0);
+    reword_error(r, code, 0);
     return false;
 }
 
@@ -391,7 +397,7 @@ void minio_admin(struct request *r)
             err_set(&err, rc, "%s", c.message);
         }
         identities_reply_err(r, rc, &err);
-        reword_error(r, c.code, 0);
+        reword_error(r, c.code, c.status);
     } else {
         reply(r, (route->flags & NO_CONTENT) != 0 ? 204 : 200);
         reply_header(r, "Content-Type", "application/%s",

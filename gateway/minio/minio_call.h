@@ -21,6 +21,7 @@ struct minio_call {
     bool only_own;                /* the caller may manage only its own keys */
     struct json_writer json;
     const char *code; /* MinIO's name for the error; NULL: that of S3 */
+    int status;       /* MinIO's status for it; 0: that of S3 */
     /* MinIO's wording of the error, or NULL. Terraform's provider knows only by
      * that wording that something is gone. */
     const char *message;

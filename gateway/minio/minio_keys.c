@@ -228,6 +228,10 @@ int minio_add_key(struct minio_call *c, struct err *err)
         rc = user_keys_add(c->r, row, minio_text(c, "accessKey"),
                            minio_text(c, "secretKey"), &key, err);
     }
+    if (rc == ERR_EXISTS && dialect_is_minio(c->r)) {
+        c->code = "XMinioIAMServiceAccountNotAllowed";
+        c->status = 400;
+    }
     if (rc == 0) {
         json_write_object(&c->json, NULL);
         json_write_object(&c->json, "credentials");

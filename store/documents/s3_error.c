@@ -31,6 +31,12 @@ const char *s3_error_code(enum s3_error e)
             return "KMS.DisabledException";
         case S3_KMS_NotFoundException:
             return "KMS.NotFoundException";
+        case S3_MinioBucketState: /* AWS's codes, with another status */
+            return rows[S3_InvalidBucketState].code;
+        case S3_MinioNoObjectLock:
+            return rows[S3_NoSuchObjectLockConfiguration].code;
+        case S3_MinioUnsignedHeader:
+            return rows[S3_AccessDenied].code;
         default:
             return rows[e].code;
     }

@@ -197,7 +197,14 @@
     X(ValidationError, 400, "A value does not satisfy its constraint.")        \
     X(XAmzContentSHA256Mismatch, 400,                                          \
       "The provided 'x-amz-content-sha256' header does not match what was "    \
-      "computed.")
+      "computed.")                                                             \
+    /* MinIO's answers, which only a server under its name gives: */           \
+    X(AllAccessDisabled, 403, "All access to this resource is disabled.")      \
+    X(XAmzContentChecksumMismatch, 400,                                        \
+      "The checksum does not match what was computed.")                        \
+    X(MinioBucketState, 400, "The bucket's state does not allow this.")        \
+    X(MinioNoObjectLock, 400, "The object has no such lock.")                  \
+    X(MinioUnsignedHeader, 400, "The request has a header that is not signed.")
 
 struct err;
 

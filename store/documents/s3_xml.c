@@ -476,7 +476,7 @@ int xml_read_complete(const void *p, size_t len, struct xml_complete *out,
     int rc = parse(&r, p, len);
 
     if (rc == 0 && c.count == 0) {
-        rc = err_set(err, ERR_BAD_INPUT,
+        rc = err_set(err, ERR_BAD_PART,
                      "CompleteMultipartUpload contains no Part");
     }
     if (rc != 0) {

@@ -74,7 +74,7 @@ struct xml_complete {
     char **checks;
 };
 /* Parses a <CompleteMultipartUpload> document with 1..META_PARTS_MAX parts, and
- * keeps their order. */
+ * keeps their order. Returns ERR_BAD_PART if it has no part. */
 int xml_read_complete(const void *p, size_t len, struct xml_complete *out,
                       struct err *err);
 void xml_complete_free(struct xml_complete *c);

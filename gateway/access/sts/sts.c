@@ -232,6 +232,18 @@ static bool keep_token(struct request *r, struct session_claims *c)
     return fits;
 }
 
+/* As MinIO's admin API sees keys, only the one that is named like its user is
+ * the user's own. Other accounts are unknown to that API. */
+static bool is_service_account(const struct request *r)
+{
+    const struct access_user *u = r->user;
+
+    if (u->root) {
+        return !access_is_configured(r->store, r->auth.access_key);
+    }
+    return u->name[0] == '/' && strcmp(u->short_name, r->auth.access_key) != 0;
+}
+
 static void give_session(struct request *r, const struct sts_form *f,
                          enum session_kind kind)
 {
@@ -249,6 +261,13 @@ static void give_session(struct request *r, const struct sts_form *f,
         reply_error(r, S3_AccessDenied,
                     "a user from an identity provider cannot assume a role "
                     "with an access key");
+        return;
+    }
+    if (kind == SESSION_ASSUMED && c.role[0] == '\0' && dialect_is_minio(r) && is_service_account(r)) {
+        reply_error(r, S3_AccessDenied,
+                    "as in MinIO, a service account gets no session from "
+                    "AssumeRole; sign with the user's own key, or call "
+                    "GetSessionToken");
         return;
     }
     rc = c.role[0] != '\0' ? access_role(r->store, c.role, &role, &err) : 0;

@@ -74,7 +74,7 @@ static bool max_param(struct request *r, const char *name, uint64_t cap,
 }
 
 /* What v1, v2 and uploads have in common. */
-static bool common_params(struct listing *l, const char *max_name)
+static bool common_params(struct listing *l, const char *max_name, uint64_t minio_default)
 {
     struct request *r = l->request;
 
@@ -86,7 +86,9 @@ static bool common_params(struct listing *l, const char *max_name)
         return false;
     }
     l->query.max = (size_t)l->max;
-    return true;
+    /* MinIO shows the limit that was asked for. */
+    return !dialect_is_minio(r) ||
+           request_param_u64(r, max_name, minio_default, 0, INT32_MAX, &l->max);
 }
 
 /* ---- what is shown ---- */
@@ -98,7 +100,7 @@ static void name_text(const struct listing *l, struct buf *b,
     struct buf encoded = {0};
 
     if (l->encode) {
-        text_uri_encode(&encoded, name, strlen(name), true);
+        dialect_encode_name(l->request, name, &encoded);
         name = encoded.len > 0 ? (const char *)encoded.data : "";
     }
     xml_text(b, element, name);
@@ -249,7 +251,7 @@ void s3_list_from(struct request *r, s3_list_source *source)
     const struct meta_list_entry *last;
     struct buf *b;
 
-    if (!common_params(&l, "max-keys") ||
+    if (!common_params(&l, "max-keys", PAGE_MAX) ||
         !key_param(r, "marker", &l.query.after) ||
         !read_page(&l, &page, meta_list_objects)) {
         return;
@@ -288,7 +290,7 @@ static bool v2_params(struct listing *l, const char **start_after)
     struct request *r = l->request;
     const char *fetch = request_param(r, "fetch-owner");
 
-    if (!common_params(l, "max-keys") ||
+    if (!common_params(l, "max-keys", PAGE_MAX) ||
         !key_param(r, "start-after", start_after) ||
         !s3_token_param(r, &l->token)) {
         return false;
@@ -370,7 +372,7 @@ static bool versions_params(struct listing *l)
     const char *marker = request_param(r, "version-id-marker");
     const char *why;
 
-    if (!common_params(l, "max-keys") ||
+    if (!common_params(l, "max-keys", PAGE_MAX) ||
         !key_param(r, "key-marker", &l->query.after)) {
         return false;
     }
@@ -407,6 +409,9 @@ static void show_version(const struct listing *l, struct buf *b,
         show_checksum_kind(b, e);
         xml_u64(b, "Size", e->size_bytes);
         s3_attrs_show_class(e->attrs, e->attrs_len, b);
+    } else if (dialect_is_minio(l->request)) {
+        xml_u64(b, "Size", 0);
+        xml_text(b, "StorageClass", "STANDARD");
     }
     if (e->is_marker) {
         xml_owner(b, "Owner", s3_target_owner(l->request),
@@ -463,7 +468,7 @@ static bool uploads_params(struct listing *l)
     struct request *r = l->request;
     const char *marker = request_param(r, "upload-id-marker");
 
-    if (!common_params(l, "max-uploads") ||
+    if (!common_params(l, "max-uploads", DIALECT_MINIO_PAGE_MAX) ||
         !key_param(r, "key-marker", &l->query.after)) {
         return false;
     }

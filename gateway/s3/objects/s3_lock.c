@@ -20,6 +20,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_bypass.h"
 #include "gateway/access/s3_version.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
 #include "meta/tables/objects/command_object.h"
@@ -294,6 +295,11 @@ static void set(struct request *r, enum command_type type,
     }
 }
 
+static void reply_no_lock(struct request *r)
+{
+    reply_error(r, dialect_error(r, S3_NoSuchObjectLockConfiguration, S3_MinioNoObjectLock), nullptr);
+}
+
 /* The version that is asked about, in a bucket with Object Lock. False: a reply
  * was made. */
 static bool get(struct request *r, struct meta_object *o)
@@ -364,7 +370,7 @@ void s3_get_retention(struct request *r)
     if (!get(r, &o)) {
         /* replied */
     } else if (o.lock == META_LOCK_NONE) {
-        reply_error(r, S3_NoSuchObjectLockConfiguration, NULL);
+        reply_no_lock(r);
     } else {
         b = reply_xml(r, 200, "Retention");
         xml_text(b, "Mode", s3_lock_mode_text(o.lock));
@@ -409,7 +415,7 @@ void s3_get_legal_hold(struct request *r)
     if (!get(r, &o)) {
         /* replied */
     } else if (!o.hold_said) {
-        reply_error(r, S3_NoSuchObjectLockConfiguration, NULL);
+        reply_no_lock(r);
     } else {
         b = reply_xml(r, 200, "LegalHold");
         xml_text(b, "Status", o.hold ? "ON" : "OFF");

@@ -239,7 +239,7 @@ void s3_claims_update_each(const struct s3_claimed claimed[], size_t count)
 }
 
 /* The checksum, as it was given in a header or came behind the body. */
-static int judge_checksum(const struct s3_claims *c,
+static int judge_checksum(const struct s3_claims *c, const struct request *r,
                           const struct aws_chunked *body, const char *is,
                           enum s3_error *error, struct err *err)
 {
@@ -252,7 +252,7 @@ static int judge_checksum(const struct s3_claims *c,
         return err_set(err, ERR_BAD_INPUT, "the trailer %s is missing", header);
     }
     if (want[0] != '\0' && strcmp(want, is) != 0) {
-        *error = S3_BadDigest;
+        *error = dialect_error(r, S3_BadDigest, S3_XAmzContentChecksumMismatch);
         return err_set(err, ERR_MISMATCH,
                        "The %s you specified did not match the calculated "
                        "checksum.",
@@ -283,5 +283,5 @@ int s3_claims_judge(struct s3_claims *c, const struct request *r,
                        "received.");
     }
     base64_write(sum, digest_final(&c->check, sum), checksum);
-    return judge_checksum(c, body, checksum, error, err);
+    return judge_checksum(c, r, body, checksum, error, err);
 }

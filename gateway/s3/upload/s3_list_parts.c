@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_grants.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_expiry.h"
 #include "meta/meta.h"
@@ -46,7 +47,7 @@ static void show_key(struct request *r, struct buf *b, bool encode)
         xml_text(b, "Key", r->key);
         return;
     }
-    text_uri_encode(&encoded, r->key, strlen(r->key), true);
+    dialect_encode_name(r, r->key, &encoded);
     xml_text(b, "EncodingType", "url");
     xml_text(b, "Key", (const char *)encoded.data);
     buf_free(&encoded);
@@ -94,18 +95,18 @@ void s3_list_parts(struct request *r)
     struct meta_part *parts = NULL;
     struct err err = {{0}};
     uint8_t id[META_UPLOAD_ID];
-    uint64_t max, after;
+    uint64_t asked, max, after;
     size_t count = 0;
     size_t shown;
     bool encode;
     int rc;
 
     if (!request_upload_id(r, id) || !request_url_encoding(r, &encode) ||
-        !request_param_u64(r, "max-parts", PAGE_MAX, 0, INT32_MAX, &max) ||
+        !request_param_u64(r, "max-parts", DIALECT_MINIO_PAGE_MAX, 0, INT32_MAX, &asked) ||
         !request_param_u64(r, "part-number-marker", 0, 0, INT32_MAX, &after)) {
         return;
     }
-    max = max < PAGE_MAX ? max : PAGE_MAX;
+    max = asked < PAGE_MAX ? asked : PAGE_MAX;
     rc = meta_upload_get(r->store->meta, r->bucket, r->key, id, &u, &err);
     if (rc == 0 && max > 0) { /* one more tells whether there are more */
         rc = meta_upload_parts(r->store->meta, id, (uint32_t)after,
@@ -113,7 +114,7 @@ void s3_list_parts(struct request *r)
     }
     if (request_ok(r, rc, &err)) {
         shown = count < max ? count : (size_t)max;
-        show_parts(r, &u, encode, after, max, parts, shown, count > shown);
+        show_parts(r, &u, encode, after, dialect_is_minio(r) ? asked : max, parts, shown, count > shown);
     }
     for (size_t i = 0; i < count; i++) {
         meta_part_free(&parts[i]);

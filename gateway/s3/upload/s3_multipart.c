@@ -748,6 +748,9 @@ static bool read_wanted(struct completion *c)
         !s3_grants_complete(r, c->upload.attrs, c->upload.attrs_len)) {
         return false;
     }
+    if (bad_rc == ERR_BAD_PART && dialect_is_minio(r)) {
+        return reply_refuse(r, S3_InvalidRequest, "%s", bad.text);
+    }
     if (bad_rc != 0) {
         return reply_malformed(r, &bad);
     }

@@ -67,9 +67,10 @@ def test_a_policy_has_its_effect(store, policy, expected):
     reading(Effect="Deny", Action=["s3:GetObjekt", "s3:PutObject"]), reading(Effect="Deny", Principal={"AWS": "bob"})])
 def test_a_restriction_is_never_dropped(store, policy):
     raw = store.raw()
-    put(raw, "policy", reading())
+    assert put(raw, "policy", reading()).status == 204
+    before = raw.get("media", None, query={"policy": ""}).body
     assert put(raw, "policy", policy).code == "MalformedPolicy"
-    assert raw.get("media", None, query={"policy": ""}).body.decode() == reading()
+    assert raw.get("media", None, query={"policy": ""}).body == before
 
 
 def rules(*insides):

@@ -118,8 +118,8 @@ def test_a_link_drops_only_an_unsigned_acl(store):
     for n, headers in enumerate(({"X-Amz-Acl": "private"}, PUBLIC, {"x-amz-grant-read": "id=" + "0" * 64})):
         assert root.link(f"links {n}", "PUT", "app/linked", headers=headers).status == (200 if store.as_minio else 403)
         assert root.s3.get("app", "linked", query={"acl": ""}).body.count(b"<Grant>") == store.as_minio
-    assert root.link("links to an ACL", "PUT", "app/a", [("acl", "")], PUBLIC).status == 403
-    assert root.link("links with tags", "PUT", "app/a", headers={"x-amz-tagging": "k=v"}).status == 403
+    assert root.link("links to an ACL", "PUT", "app/a", [("acl", "")], PUBLIC).code == "AccessDenied"
+    assert root.link("links with tags", "PUT", "app/a", headers={"x-amz-tagging": "k=v"}).code == "AccessDenied"
 
 
 def test_a_user_changes_only_its_own_password(store):
@@ -211,7 +211,8 @@ def test_a_signature_without_the_header_of_the_hash_is_that_of_an_empty_body(sto
 def test_a_secret_may_be_a_phrase(store, secret, fits):
     reply = Admin(store, *store.root.keys).send("PUT", "add-user", {"secretKey": secret, "status": "enabled"}, accessKey="poet")
     assert reply.status == (200 if fits and store.as_minio else 400)
-    assert store.caller("poet", "poet", secret).s3.get("web", "a").status == (200 if reply.status == 200 else 403)
+    assert store.caller("poet", "poet", secret).sts(f"signs with {secret}", Action="GetCallerIdentity").status == (
+        200 if reply.status == 200 else 403)
 
 
 @pytest.fixture(scope="module")
@@ -518,3 +519,36 @@ def test_a_repeated_rule_is_kept_once_under_the_name_minio(store):
         count = store.root(None, "GET", "rules?notification").body.count(b"<QueueConfiguration>")
         assert count == (1 if repeats and store.as_minio else 2), second
     assert put(rule(), rule(more="<Unknown/>")) == 400
+
+
+def test_under_its_name_refusals_and_listings_are_minios(tmp_path):
+    """tests/interop/beside_minio.py gets these answers from the real one."""
+    with contextlib.closing(Minio(tmp_path, tmp_path / "data", env=KEYS)) as server:
+        s = answers.Store(server.port, server.credentials)
+        for scene in (scenes.buckets, scenes.settings, scenes.objects, scenes.listings, scenes.uploads_in_parts,
+                      scenes.versions_and_locks, scenes.web_pages, scenes.applications, scenes.scripts_of_mc,
+                      scenes.administration):
+            scene(s)
+    expected = {
+        ("root puts a wrong CRC32", "answer"): "400 XAmzContentChecksumMismatch",
+        ("root puts a wrong MD5", "answer"): "400 BadDigest",
+        ("root puts part 0", "answer"): "400 InvalidPart",
+        ("root completes with no part", "answer"): "400 InvalidRequest",
+        ("root deletes a retained version", "answer"): "400 InvalidRequest",
+        ("root suspends its versions", "answer"): "400 InvalidBucketState",
+        ("root gets no retention", "answer"): "400 NoSuchObjectLockConfiguration",
+        ("root adds a key again", "answer"): "400 XMinioIAMServiceAccountNotAllowed",
+        ("root links to an upload with unsigned metadata", "answer"): "400 AccessDenied",
+        ("root makes the bucket minio", "answer"): "403 AllAccessDisabled",
+        ("root sets an empty policy", "answer"): "411 MissingContentLength",
+        ("service sets the user's password", "answer"): "403 XMinioInvalidIAMCredentials",
+        ("service assumes a role", "answer"): "403 AccessDenied",
+        ("user assumes a role", "answer"): "200",
+        ("anonymous HEADs /", "answer"): "400",
+        ("anonymous probes cluster", "answer"): "200",
+        ("anonymous probes cluster?maintenance=true", "answer"): "412",
+        ("root lists V2 with 'max-keys=5000'", "member MaxKeys"): "5000",
+        ("root lists no parts", "member MaxParts"): "10000",
+        ("root lists V2 with 'encoding-type=url'", "member Contents/Key"): "a,b+c%2Bd,dir/,dir/sub/y,dir/x,z",
+        ("root lists a marker", "member DeleteMarker/Size"): "0"}
+    assert {(request, fact): s.notes[request].get(fact) for request, fact in expected} == expected

@@ -3,16 +3,14 @@ docs/reference/MINIO.md is written from it, by tests/reference.py.
 
 A pattern has the form of a line of answers.differences: "CALLER REQUEST: FACT: MINIO -> GODWIT". A star matches any text.
 
-A difference may be mended only under that name, and only so: a refusal becomes MinIO's success, or a success gains
-headers and members. It stays if that would open what is private, or begin to delete what is ignored today.
+A difference is mended only under that name. It stays if MinIO's answer would open what is private, hide what is there,
+or begin to delete what is ignored today.
 """
 import dataclasses
 import re
 
 AWS = "as in AWS"
 PRIVATE = "MinIO's answer would open what is private"
-KEPT = "programs may rely on what earlier releases of Godwit did"
-CODE = "programs may test the codes that earlier releases of Godwit gave"
 LACKING = "Godwit lacks it"
 
 
@@ -34,8 +32,6 @@ DIFFERENCES = [
     Difference("a user with the policy `readonly`", "reads objects whose names it knows",
                "**also lists** buckets and objects, and reads settings", "the built-in policies are Godwit's", """
         user lists with readonly: answer: 403 AccessDenied -> 200"""),
-    Difference("AssumeRole by a service account without a policy", "403", "gives a session", KEPT, """
-        service assumes a role: answer: 403 AccessDenied -> 200"""),
     Difference("a key with a leading slash", "loses the slash", "keeps it, so `/a` and `a` are two objects", AWS, """
         root gets it without the slash: answer: 200 -> 404 NoSuchKey"""),
     Difference("a key with `//` or `/./`; CORS rules; a repeated completion of an upload; a backward range; "
@@ -70,8 +66,6 @@ DIFFERENCES = [
         anonymous asks for cache-control=no-cache: answer: 200 -> 400 InvalidRequest
         anonymous asks for content-disposition=inline: answer: 200 -> 400 InvalidRequest
         anonymous asks for content-type=text/html: answer: 200 -> 400 InvalidRequest"""),
-    Difference("a missing key in a public bucket that cannot be listed", "404", "403", PRIVATE, """
-        anonymous *s /web/absent: answer: 404* -> 403*"""),
     Difference("a missing bucket", "403 without rights; some settings seem unset", "404 NoSuchBucket", AWS, """
         anonymous *s /absent/a: answer: 403* -> 404*
         * HEADs /absent: answer: 403 -> 404
@@ -93,31 +87,13 @@ DIFFERENCES = [
     Difference("a copy of a multipart object", "gets a new ETag", "keeps the ETag", "it shares the stored data", """
         root copies an object of parts: header etag: * -> "*-2"
         root copies an object of parts: member ETag: * -> "*-2\""""),
-    Difference("a listing", "echoes a limit above 1,000, encodes a space as `+`, and finds uploads only by their whole key",
-               "says 1,000, writes `%20`, and takes any prefix", KEPT, """
-        root lists *: member MaxKeys: 5000 -> 1000
-        root lists *: member MaxParts: 10000 -> 1000
-        root *: member MaxUploads: 10000 -> 1000
-        root lists *encoding-type=url': member */Key: a,b+c%2Bd,* -> a,b%20c%2Bd,*
+    Difference("a listing of uploads with a prefix", "finds an upload only by its whole key", "takes any prefix",
+               "MinIO's answer hides uploads that use space", """
         root lists uploads with 'prefix=fi': member Upload/*: none -> *"""),
-    Difference("a wrong checksum, part number or list of parts; a locked version; an unset lock; a taken access key; "
-               "an unsigned header; the bucket `minio`; an empty policy; DeleteObjects without a checksum",
-               "fails, mostly with 400", "fails with another status or code", CODE, """
-        root puts a wrong CRC32: answer: 400 XAmzContentChecksumMismatch -> 400 BadDigest
-        root puts part 0: answer: 400 InvalidPart -> 400 InvalidArgument
-        root completes with no part: answer: 400 InvalidRequest -> 400 MalformedXML
-        root deletes a retained version: answer: 400 InvalidRequest -> 403 AccessDenied
-        root suspends its versions: answer: 400 InvalidBucketState -> 409 InvalidBucketState
-        root gets no *: answer: 400 NoSuchObjectLockConfiguration -> 404 NoSuchObjectLockConfiguration
-        root adds a key again: answer: 400 XMinioIAMServiceAccountNotAllowed -> 412 PreconditionFailed
-        root links to an upload with unsigned metadata: answer: 400 AccessDenied -> 403 AccessDenied
-        root makes the bucket minio: answer: 403 AllAccessDisabled -> 400 InvalidBucketName
-        root sets an empty policy: answer: 411 MissingContentLength -> 400 MalformedPolicy
-        root deletes without an MD5: answer: 500 InternalError -> 400 InvalidRequest
-        service sets the user's password: answer: 403 XMinioInvalidIAMCredentials -> 403 AccessDenied
-        anonymous HEADs /: answer: 400 -> 403"""),
-    Difference("`health/cluster?maintenance=true`", "412 from a single server", "404", CODE, """
-        anonymous probes cluster?maintenance=true: answer: 412 -> 404"""),
+    Difference("DeleteObjects without a checksum", "500", "400", "clients repeat a request after a 500", """
+        root deletes without an MD5: answer: 500 InternalError -> 400 InvalidRequest"""),
+    Difference("GetBucketPolicyStatus", "`TRUE` or `FALSE`", "`true` or `false`", "boto3 reads `TRUE` as false", """
+        root gets policyStatus of first: member IsPublic: FALSE -> false"""),
     Difference("a user reads its own entry, or a service account its user's keys or policy", "succeeds",
                "403, or an entry without that policy", PRIVATE, """
         user reads the user: answer: 200 -> 403 AccessDenied
@@ -137,22 +113,19 @@ DIFFERENCES = [
         root adds a large policy: answer: 200 -> 4*
         user assumes a role for a day: answer: 200 -> 400*
         root puts a compressed archive: answer: 200 -> 4*"""),
-    Difference("a key with its own policy changes users; unsigned `x-amz-` headers except ACLs", "succeeds", "403", PRIVATE, """
+    Difference("a key with its own policy changes users; unsigned `x-amz-` headers except ACLs", "succeeds", "AccessDenied", PRIVATE, """
         service adds a user by its own policy: answer: 200 -> 403 AccessDenied
-        root links to an upload with unsigned tags: answer: 200 -> 403 AccessDenied"""),
+        root links to an upload with unsigned tags: answer: 200 -> 400 AccessDenied"""),
     Difference("a webhook", "hears of reads, and of new tags as `s3:ObjectCreated:*`",
                "hears of no reads, and of tags only as `s3:ObjectTagging:*`", "the events are AWS's", """
         webhook hears a read: answer: 1 messages -> 0 messages
         webhook hears new tags: answer: 1 messages -> 0 messages"""),
     Difference("details of answers and events", "has members of its own, such as `x-minio-deployment-id`",
-               "has AWS's, such as checksums and owners", KEPT, """
+               "has AWS's, such as checksums and owners", "clients verify data by those checksums", """
         webhook hears *: member Records/responseElements/x-minio-*: present -> none
         webhook hears a deletion: member Records/responseElements/content-length: 0 -> none
         root lists V2 with 'metadata=true': member Contents/Internal/*: * -> none
-        root lists a marker: member DeleteMarker/Size: 0 -> none
-        root lists a marker: member DeleteMarker/StorageClass: STANDARD -> none
         root gets *: member AccessControlList/Grant/Grantee/Type: CanonicalUser -> none
-        root gets policyStatus of first: member IsPublic: FALSE -> false
         root deletes one twice: member Deleted/Key: crc -> crc,crc
         root deletes an unknown version: header x-amz-version-id: none -> present
         *: header x-amz-checksum-crc64nvme: none -> *
