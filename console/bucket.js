@@ -145,8 +145,10 @@ function limits(bucket, usage) {
     hint("The size includes old versions. Both numbers include unfinished uploads."));
 }
 
+// Under the name minio, the server would otherwise give the policy MinIO's meaning.
+const OWN_AGENT = { "x-amz-user-agent": "godwit/console" };
 const policy = async (bucket, isSet) => bucketPolicy(bucket, await setting(bucket, "policy", isSet),
-  (words) => saveSetting(bucket, "policy", words));
+  (words) => saveSetting(bucket, "policy", words, OWN_AGENT));
 
 /** @param {string} bucket @param {{ public_policy: boolean, public_acl: boolean }} seen */
 function publicNotice(bucket, { public_policy, public_acl }) {

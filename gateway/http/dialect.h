@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "client/peer_release.h"
 #include "gateway/http/request.h"
 #include "store/store.h"
 
@@ -38,6 +39,16 @@ static inline bool dialect_is_mc(const struct request *r)
     snprintf(name, sizeof name, "%.*s", (int)strcspn(program + 1, "/."),
              program + 1);
     return names_have(STRINGS("mc", "mcli", "minio-client", "minio-mc"), name);
+}
+
+/* Returns true if Godwit's own command or console has sent the request. A web
+ * page cannot set User-Agent. */
+static inline bool dialect_is_godwit(const struct request *r)
+{
+    const char *agent = request_header(r, "x-amz-user-agent");
+
+    agent = agent != nullptr ? agent : request_header(r, "user-agent");
+    return agent != nullptr && text_starts(agent, PEER_RELEASE_AGENT);
 }
 
 /* Returns true for MinIO's Java SDK up to release 8.5. It discards the answer

@@ -140,13 +140,36 @@ static int read_for_minio(const struct request *r, const struct buf *text,
     return rc;
 }
 
-/* Replaces @text and *@policy where they have MinIO's meaning: wholly under
- * the name minio, and else in what mc was shown and now writes back. */
+/* Appends the policy @c as MinIO had it. Returns false if it is no translation.
+ */
+static bool show_for_minio(const char *bucket, const struct meta_config *c,
+                           struct buf *out)
+{
+    return minio_original_show(bucket, c->value, c->len, out) ||
+           minio_view_show(bucket, c->value, c->len, out);
+}
+
+/* Godwit's own command and console write AWS's language, unless they edit a
+ * policy that they were shown in MinIO's. */
+static bool is_written_for_minio(const struct request *r,
+                                 const struct meta_config *there)
+{
+    if (!dialect_is_minio(r) || !dialect_is_godwit(r)) {
+        return dialect_is_minio(r);
+    }
+
+    [[gnu::cleanup(buf_free)]] struct buf shown = {0};
+
+    return there->value != nullptr && show_for_minio(r->bucket, there, &shown);
+}
+
+/* Replaces @text and *@policy where they have MinIO's meaning: wholly if they
+ * were written for MinIO, and else in what mc was shown and now writes back. */
 static int translate(const struct request *r, const struct meta_config *there,
                      struct buf *text, struct iam_policy **policy,
                      struct err *err)
 {
-    bool wholly = dialect_is_minio(r);
+    bool wholly = is_written_for_minio(r, there);
     struct buf translated = {0};
     int rc = 0;
 
@@ -248,13 +271,10 @@ static void show_status(struct request *r, const struct meta_config *c)
 /* Returns false if the caller is to see the policy @c as it is stored. */
 static bool show_untranslated(struct request *r, const struct meta_config *c)
 {
-    bool wholly = dialect_is_minio(r);
-
-    if (wholly &&
-        minio_original_show(r->bucket, c->value, c->len, &r->reply_body)) {
-        return true;
+    if (dialect_is_minio(r)) {
+        return show_for_minio(r->bucket, c, &r->reply_body);
     }
-    return (wholly || dialect_is_mc(r)) &&
+    return dialect_is_mc(r) &&
            minio_view_show(r->bucket, c->value, c->len, &r->reply_body);
 }
 

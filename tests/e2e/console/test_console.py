@@ -607,6 +607,18 @@ def test_the_console_port_of_minio_is_all_that_a_browser_needs(page, store, tmp_
         page.press("Create the link")
         link = page.find("dialog code").text
         assert f":{port}/" in link and urllib.request.urlopen(link).read() == b"seen"
+
+        page.press("Close")
+        minio.data = str(tmp_path / "volume" / ".godwit")
+        denial = people.document(people.statement("Deny", ["s3:GetObject"], [people.arn("first/*")], Principal="*"))
+        (tmp_path / "store.json").write_text(json.dumps({"buckets": {"first": {"bucket_policy": json.loads(denial)}}}))
+        minio.cli("apply", str(tmp_path / "store.json"))
+        page.go("#/bucket/first")
+        page.sees("s3:GetObject")
+        page.press("Edit permission 1")
+        page.save()
+        page.sees("Download objects")
+        assert minio.raw().get("first", "a").status == 403  # with MinIO's meaning, it would not bind root
     finally:
         page.driver.get(f"{store.console_endpoint}/-/console")
         minio.close()

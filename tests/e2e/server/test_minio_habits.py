@@ -552,3 +552,24 @@ def test_under_its_name_refusals_and_listings_are_minios(tmp_path):
         ("root lists V2 with 'encoding-type=url'", "member Contents/Key"): "a,b+c%2Bd,dir/,dir/sub/y,dir/x,z",
         ("root lists a marker", "member DeleteMarker/Size"): "0"}
     assert {(request, fact): s.notes[request].get(fact) for request, fact in expected} == expected
+
+
+def test_under_its_name_godwits_own_command_keeps_the_meaning_of_a_policy(tmp_path):
+    denial = scenes.policy(("s3:GetObject", "*/hidden"), Effect="Deny", Principal="*")
+
+    def denial_of(bucket):
+        return json.loads(json.dumps(denial).replace("*/hidden", f"{bucket}/hidden"))
+
+    with contextlib.closing(Minio(tmp_path, tmp_path / "data", env=KEYS)) as server:
+        server.data = str(tmp_path / "data" / ".godwit")
+        raw = server.raw()
+        (tmp_path / "store.json").write_text(json.dumps({"buckets": {"aws": {"bucket_policy": denial_of("aws")}, "theirs": {}}}))
+        server.cli("apply", str(tmp_path / "store.json"))
+        assert b"bucket_policy" not in server.cli("apply", str(tmp_path / "store.json")).stdout
+        assert raw.request("PUT", "theirs", query={"policy": ""}, body=json.dumps(denial_of("theirs")).encode()).status == 204
+        for bucket, for_root in ("aws", 403), ("theirs", 200):
+            for key in "hidden", "open":
+                assert raw.put(bucket, key, b"x").status == 200
+            server.cli("bucket", "set", bucket, "--public-read", "on")
+            assert raw.get(bucket, "hidden").status == for_root
+            assert [raw.get(bucket, key, sign=False).status for key in ("hidden", "open")] == [403, 200]
