@@ -464,6 +464,22 @@ static int judge_own(struct joining *j, const struct site_item *item,
     return ERR_PRECONDITION;
 }
 
+/* The ledger knows a key or a membership by its user's id. So the revoked @item
+ * is deleted before a new user of the same name can arrive and inherit it.
+ * Without its @fact, a cluster that is joined would keep its own value. */
+static void delete_there(struct joining *j, const struct site_item *item,
+                         const struct site_item *fact)
+{
+    enum site_kind kind = site_kind_of(item->name);
+
+    if ((kind == SITE_KEY || kind == SITE_MEMBER) &&
+        site_find(&j->here.present, item->name) == nullptr &&
+        site_find(&j->renamed, item->name) == nullptr) {
+        site_copy(fact, &j->first);
+        site_items_add(&j->first, item->name)->stamp = item->stamp + 1;
+    }
+}
+
 /* A first join removes nothing from the group. */
 static int judge_theirs(struct joining *j, const struct site_item *item,
                         struct err *err)
@@ -472,6 +488,7 @@ static int judge_theirs(struct joining *j, const struct site_item *item,
         site_ledger_revocation(item, &j->there, &j->here.present);
 
     if (ends_there(j, item)) {
+        delete_there(j, item, fact);
         return announce_removal(j, item, &j->there, err);
     }
     if (fact != NULL && !revocation_revokes(site_find(&j->there, fact->name))) {

@@ -51,39 +51,17 @@ static const struct site_item *against_present(const struct site_state *s,
                                   &s->present, &s->stored);
 }
 
-/* A cluster that is joined sends its items before its note SITE_ABLE. Until that
- * comes, its word counts, except for a key that was revoked before the join. */
-static bool binds_all_sites(const struct site_state *s,
-                            const struct site_item *item,
-                            const struct site_item *fact)
-{
-    for (size_t i = 0; i < s->site_count; i++) {
-        const struct site *site = &s->sites[i];
-        if (site->member && site != s->own &&
-            site_find_note(&s->stored, SITE_ABLE, site->id) == NULL &&
-            (site_kind_of(item->name) != SITE_KEY ||
-             fact->stamp > site->stamp)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static const struct site_item *against_stored(const struct site_state *s,
                                               const struct site_item *item)
 {
     const struct site_item *fact =
         site_ledger_revocation(item, &s->stored, &s->present);
-    const struct site_item *user, *against_user;
 
-    if (fact == NULL || !binds_all_sites(s, item, fact)) {
-        return NULL;
-    }
     /* The item may belong to a new user of that name, who has yet to arrive.
      * Otherwise it goes with its user. */
-    user = revocation_user_of(item, &s->stored);
-    against_user = site_ledger_revocation(user, &s->stored, &s->present);
-    if (against_user != NULL && binds_all_sites(s, user, against_user)) {
+    if (fact == NULL ||
+        site_ledger_revocation(revocation_user_of(item, &s->stored), &s->stored,
+                               &s->present) != NULL) {
         return NULL;
     }
     return fact;

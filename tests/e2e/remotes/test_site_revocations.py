@@ -208,3 +208,27 @@ def test_a_join_through_the_api_says_what_it_has_revoked(make_server):
     access_key, secret = a.server.credentials
     assert b.admin("POST", "site", body={"url": a.url, "region": "us-east-1", "access_key": access_key,
                                          "secret": secret, "own_url": b.url}) == {"revoked": []}
+
+
+@pytest.mark.parametrize("count", [2, 3])
+def test_a_namesake_inherits_nothing_when_its_site_returns(make_server, count):
+    sites = [Site(make_server()) for _ in range(count)]
+    a, b, *third = sites
+    for site in sites[1:]:
+        site.join(a)
+        wait_until_synced(*sites[:sites.index(site) + 1])
+    add_user(a.server, "/twice")
+    iam(a.server).create_group(GroupName="staff")
+    iam(a.server).add_user_to_group(GroupName="staff", UserName="twice")
+    wait_until_synced(*sites)
+    if third:
+        leave(b)
+        wait_until_synced(a, *third)
+    else:
+        leave(b, a)
+    b.cli("user", "rm", "/twice")
+    iam(b.server).create_user(UserName="twice")
+    b.join(a)
+    wait_until_synced(*sites)
+    assert answers("twice", *sites) == {GONE}
+    assert [iam(site.server).list_groups_for_user(UserName="twice")["Groups"] for site in sites] == [[]] * count
