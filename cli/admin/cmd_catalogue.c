@@ -745,18 +745,12 @@ static int act(void *options, int rest, char **argv, struct err *err)
     int rc;
 
     result_only(o->common.json);
-    if ((o->dry_run || o->until != NULL) && strcmp(argv[1], "restore") != 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: only restore takes it",
-                     o->dry_run ? "--dry-run" : "--until");
-    } else if ((o->drill || o->live) && strcmp(argv[1], "resume") != 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: only resume takes it",
-                     o->drill ? "--drill" : "--live");
-    } else if (strcmp(argv[1], "follow") == 0) {
+    if (strcmp(argv[1], "follow") == 0) {
         rc = follow_run(&o->common, rest > 1 ? argv[2] : NULL, o->stop, err);
-    } else if (rest > 1 || o->stop) {
+    } else if (rest > 1) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "%s: only follow takes it; quote a time that has spaces",
-                     rest > 1 ? argv[2] : "--stop");
+                     argv[2]);
     } else if (strcmp(argv[1], "resume") == 0) {
         rc = resume(o, err);
     } else if (strcmp(argv[1], "backup") == 0) {

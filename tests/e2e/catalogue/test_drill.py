@@ -206,5 +206,6 @@ def test_a_store_that_knows_nothing_outside_may_be_moved(make_server, tmp):
     copy_folder(tmp + "/old", tmp + "/new")
     moved = make_server(data=tmp + "/new")
     assert status(moved)["standing"] == "live"
-    for words in ("resume", "--drill", "--live", "--yes"), ("shrink", "--drill"):
-        assert b"--drill: " in moved.cli("catalogue", *words, check=False).stderr
+    for words, why in ((("resume", "--drill", "--live", "--yes"), b"--drill: cannot be used with --live"),
+                       (("shrink", "--drill"), b"--drill is not an option of catalogue shrink")):
+        assert why in moved.cli("catalogue", *words, check=False).stderr
