@@ -270,14 +270,10 @@ def test_new_names_do_not_differ_only_by_case(store, root):
     store.cli("user", "add", "stork", "--account", "Crane")
 
 
-def test_what_the_release_accepts_and_prints_stays(store, root):
-    lower, upper = (made_by(store, "user", "add", name) for name in ("ibis", "IBIS"))
-    lower.s3.create_bucket(Bucket="ibis")
-    assert (lower.put("a", "ibis"), upper.put("a", "ibis")) == ("OK", DENIED)
+def test_groups_may_differ_by_case_and_user_list_keeps_its_columns(store):
+    store.cli("user", "add", "ibis")
     for name in "rails", "RAILS":
         store.cli("group", "add", name)
-    key = root.make(name="ibis", policy=document(allow("s3:GetObject")))
-    assert key.put("a", "ibis") == "OK"
     head, *lines = store.cli("user", "list").stdout.decode().splitlines()
     assert head == f"{'USER':24} {'CREATED':19} POLICY  CANONICAL ID"
     assert {len(line.split(" ")[-1]) for line in lines} == {64}

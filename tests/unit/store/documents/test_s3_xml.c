@@ -325,7 +325,6 @@ static void bad_completions_are_refused(void **state)
     "</CompleteMultipartUpload>"
     static const char *const texts[] = {
         "",
-        "<CompleteMultipartUpload><Party/></CompleteMultipartUpload>",
         PART(""),
         PART("<PartNumber>1</PartNumber>"),
         PART("<ETag>a</ETag>"),
@@ -353,6 +352,7 @@ static void bad_completions_are_refused(void **state)
         }
         assert_null(c.parts);
     }
+    assert_int_equal(read_complete("<CompleteMultipartUpload><Party/></CompleteMultipartUpload>", &(struct xml_complete){0}, nullptr), ERR_BAD_PART);
     assert_int_equal(read_complete("<CompleteMultipartUpload/>", &(struct xml_complete){0}, nullptr), ERR_BAD_PART);
 }
 
