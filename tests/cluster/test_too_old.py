@@ -2,6 +2,8 @@
 program, whichever of them comes second, and the operator learns both versions. A stopped cluster
 of such servers still opens. Method: real servers, and a build of this program that has the
 version and the format of 0.7.0 (Makefile)."""
+import contextlib
+import json
 import os
 import pathlib
 
@@ -24,11 +26,25 @@ def both_versions():
     return f"godwit 0.7.0 cannot run in one cluster with godwit {present}"
 
 
+def token_of(member):
+    """The command refuses an old server, so this uses the API."""
+    reply = member.raw().request("POST", path="/-/tokens")
+    assert reply.status == 200
+    return json.loads(reply.body)["token"]
+
+
+@contextlib.contextmanager
 def cluster_of(program, count):
-    c = Cluster(count, start=False)
-    for member in c.members:
-        member.program = program
-    return c
+    with Cluster(count, start=False) as c:
+        first = c.members[0]
+        for member in c.members:
+            member.program = program
+        first.start()
+        for member in c.members[1:]:
+            member.start(first.peer_address, token_of(first))
+        c.spread()
+        c.await_voters()
+        yield c
 
 
 def files_of(member):
@@ -48,7 +64,6 @@ def seen_by(member, number):
 
 def test_an_old_cluster_is_upgraded_only_when_all_of_it_has_stopped(both_versions):
     with cluster_of(OLDER, 3) as c:
-        c.start()
         first, second, third = c.members
         assert first.raw().request("PUT", "kept").status == 200
         assert first.raw().put("kept", "old", b"old").status == 200
@@ -92,7 +107,6 @@ def test_an_old_cluster_is_upgraded_only_when_all_of_it_has_stopped(both_version
 
 def test_a_new_server_takes_no_log_from_old_ones_that_start_later(both_versions):
     with cluster_of(OLDER, 3) as c:
-        c.start()
         for member in c.members:
             member.stop()
         first, second, third = c.members
@@ -111,9 +125,8 @@ def test_a_new_server_takes_no_log_from_old_ones_that_start_later(both_versions)
 
 def test_an_old_server_cannot_join(both_versions):
     with cluster_of(PRESENT, 1) as c:
-        c.start()
         first, late = c.members[0], c.add("z2")
-        token = first.token()
+        token = token_of(first)
         late.program = OLDER
         assert both_versions in refusal_of(late, first.peer_address, token)
         assert both_versions in first.log()
@@ -124,9 +137,8 @@ def test_an_old_server_cannot_join(both_versions):
 
 def test_a_new_server_that_joins_an_old_cluster_ends_before_it_has_a_catalogue(both_versions):
     with cluster_of(OLDER, 1) as c:
-        c.start()
         first, late = c.members[0], c.add("z2")
-        said = refusal_of(late, first.peer_address, first.token())
+        said = refusal_of(late, first.peer_address, token_of(first))
         assert both_versions in said
         assert "godwit node rm 2 --force" in said
         assert not os.path.exists(os.path.join(late.data, "meta"))
