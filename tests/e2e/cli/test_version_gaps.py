@@ -41,6 +41,7 @@ def test_a_backup_of_a_newer_server(make_server, tmp_path, offset, damaged, kept
     class Newer(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             self.send_response(200)
+            self.send_header("x-godwit-backup", "mark")
             self.send_header("Content-Length", str(len(sent)))
             self.end_headers()
             self.wfile.write(sent)
