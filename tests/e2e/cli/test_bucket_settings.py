@@ -136,7 +136,7 @@ def test_a_refusal_changes_nothing(server, bucket):
     for bad, why in [("--versioning maybe", "not on or off"), ("--versioning off", "needs versioning"),
                      ("--retention 30d", "a mode and a period"), ("--kms-key none", "no key none"),
                      ("--kms-key a<b", "not the name of a key"), ("--compression gzip", "zstd or off"),
-                     ("--ec 9", "ec: 9"), ("--force", "only with rm"),
+                     ("--ec 9", "ec: 9"), ("--force", "it belongs to rm"),
                      *((f"--retention governance:{period}", "days or years")
                        for period in ("30", "6m", "36h", "0d", "101y", "1.5d", ""))]:
         for verb, name in ("set", bucket), ("add", "never-made"):
