@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from rig.access.people import (admin, arn, document, made, policy_file, root_of, statement)
+from rig.access.people import (arn, document, made, policy_file, root_of, statement)
 from rig.server import Server
 from rig.remotes.site_group import Site, settle
 from rig.access.users import code

@@ -3,7 +3,6 @@ Denies.
 
 Method: a table of statements; a Deny in each place that can store one."""
 import json
-import os
 from urllib.parse import unquote
 
 import pytest
