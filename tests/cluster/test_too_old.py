@@ -144,3 +144,15 @@ def test_a_new_server_that_joins_an_old_cluster_ends_before_it_has_a_catalogue(b
         assert not os.path.exists(os.path.join(late.data, "meta"))
         late.program = OLDER
         late.start()
+
+
+def test_a_recovered_catalogue_shuts_old_servers_out():
+    with cluster_of(OLDER, 3) as c:
+        c.kill_all()
+        first = c.members[0]
+        done = server_module.run_godwit("catalogue", "recover", "--data", first.data,
+                                        "--yes", "--accept-loss")
+        assert done.returncode == 0, done.stderr
+        assert "have a newer Godwit by now" in refusal_of(first)
+        first.program = PRESENT
+        assert version_of(first.start())[1] == [PRESENT_FORMAT] * 3
