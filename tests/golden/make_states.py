@@ -24,7 +24,7 @@ from rig import server  # noqa: E402
 from rig.access.people import arn, made, policy_file, root_of, statement  # noqa: E402
 from rig.events.receiver import Receiver  # noqa: E402
 from rig.releases import released, states  # noqa: E402
-from rig.releases.release import V0_2, V0_4, V0_7, Release  # noqa: E402
+from rig.releases.release import V0_2, V0_3, V0_4, V0_7, Release  # noqa: E402
 from rig.releases.released import pattern  # noqa: E402
 from rig.releases.states import State  # noqa: E402
 from rig.remotes.linked import keys_of, versioned  # noqa: E402
@@ -73,6 +73,29 @@ def tasks(s: State) -> Expect:
     finally:
         hook.stop()
     return {"intern": intern.keys[:2], "ann": ann.keys[:2]}
+
+
+def remote(s: State) -> Expect:
+    """`here` has linked, moved and tiered an object with `there`, whose identity it has not recorded."""
+    start_pair(s)
+    for each in s.here, s.there:
+        each.client().create_bucket(Bucket="linked", ObjectLockEnabledForBucket=True)
+        each.client().create_bucket(Bucket="tiered")
+    s3, far = s.here.client(), s.there.client()
+    far.create_bucket(Bucket="moved")
+    far.put_object(Bucket="moved", Key="k", Body=b"x")
+    s3.put_object(Bucket="linked", Key="k", Body=b"x")
+    s.cli("link add linked dr")
+    eventually(lambda: s3.head_object(Bucket="linked", Key="k").get("ReplicationStatus") == "COMPLETED", timeout=120)
+    s.cli("link check linked")
+    s.cli("move start dr moved")
+    eventually(lambda: (move := s.ask("move status"))["state"] == "ready" and move["away_bytes"] == 0, timeout=120)
+    s.cli("class add FAR --remote dr --bucket tiered")
+    body = pattern(128 << 10, "tiered")
+    s3.put_object(Bucket="tiered", Key="k", Body=body, StorageClass="FAR")
+    eventually(lambda: s.ask("class ls")["classes"][0]["runs"], timeout=120)
+    assert s.here.stop() == 0
+    return {"tiered": md5(body)}
 
 
 def erasures(s: State) -> Expect:
@@ -207,7 +230,8 @@ def cluster(s: State) -> Expect:
 
 STATES: dict[str, tuple[Callable[[State], Expect], Release]] = {
     f"{make.__name__.replace('_', '-')}-{release.name}": (make, release) for make, release in (
-        (tasks, V0_2), (erasures, V0_4), (links, V0_4), (readings, V0_4), (cluster, V0_4), (zero_parity, V0_7))}
+        (tasks, V0_2), (remote, V0_3), (readings, V0_3), (erasures, V0_4), (links, V0_4), (cluster, V0_4),
+        (zero_parity, V0_7))}
 
 
 def main() -> None:

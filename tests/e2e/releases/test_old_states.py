@@ -1,4 +1,4 @@
-"""Goal: the tasks, erasures, links and tables that old releases left go on, although no later
+"""Goal: the tasks, remotes, erasures, links and tables that old releases left go on, although no later
 release leaves them in that state.
 
 Method: the archives of tests/golden/make_states.py, whose functions describe each state."""
@@ -10,9 +10,10 @@ from rig.events.receiver import Receiver
 from rig.releases import states
 from rig.remotes.linked import keys_of
 from rig.s3.tasks import notify
+from rig.server import Server
 from rig.util import eventually, md5
 
-CLOCK = "2027-01-09T20:50:00Z"  # shortly after the archives were made, so nothing has expired
+CLOCK = "2027-01-09T21:15:00Z"  # shortly after the archives were made, so nothing has expired
 
 
 def test_tasks_without_an_author_go_on_and_the_doubtful_ones_are_named(tmp_path):
@@ -40,6 +41,37 @@ def test_tasks_without_an_author_go_on_and_the_doubtful_ones_are_named(tmp_path)
         s.cli(f"event target add hook --url http://127.0.0.1:{states.HOOK_PORT}/ --users ann")
         root.s3.delete_bucket_replication(Bucket="scratch")
         eventually(lambda: not alarm("task-doubtful"), timeout=120, every=0.3)
+
+
+def test_a_remote_gets_its_identity_at_the_first_contact_that_agrees_with_what_was_sent(tmp_path):
+    """Two other stores answer at its address first, one of them with the same key and buckets."""
+    def await_words(wanted, line):
+        eventually(lambda: wanted in (done := s.attempt(line)).stdout + done.stderr, timeout=300, every=0.2)
+
+    def in_its_place(keys=None):
+        return contextlib.closing(Server(env=keys, port=states.PORTS["there"]))
+
+    with states.unpacked("remote-0.3.0", tmp_path) as s, in_its_place(states.KEYS) as empty:
+        empty.client().create_bucket(Bucket="linked", ObjectLockEnabledForBucket=True)
+        for bucket in "moved", "tiered":
+            empty.client().create_bucket(Bucket=bucket)
+        assert empty.stop() == 0
+        with in_its_place():  # It refuses the key, which proves nothing.
+            s.here.start()
+            await_words("InvalidAccessKeyId", "link check linked")
+        empty.start()
+        for line in "link check linked", "move prove dr moved", "class check FAR":
+            await_words("it lacks what it had", line)
+        assert s.here.raw().get("moved", "k").body == b"x"
+
+        assert empty.stop() == 0
+        s.there.start()
+        s.cli("link check linked")
+        s.cli("move prove dr moved")
+        assert md5(s.here.raw().get("tiered", "k").body) == s.expect["tiered"]
+        assert s.there.stop() == 0
+        empty.start()
+        await_words("its bucket is new", "link check linked")
 
 
 def test_erasures_outlast_the_upgrade_and_another_restore(tmp_path):
@@ -106,7 +138,7 @@ def test_a_table_of_readings_is_up_to_date(tmp_path):
     def files():
         return {path: (path.stat().st_ino, path.read_bytes()) for path in (tmp_path / "table").iterdir()}
 
-    with states.unpacked("readings-0.4.0", tmp_path) as s:
+    with states.unpacked("readings-0.3.0", tmp_path) as s:
         before = files()
         s.here.start()
         s.cli("readings s3://sensors --output table")
