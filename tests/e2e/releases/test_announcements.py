@@ -7,6 +7,7 @@ from rig.releases.changelog import names_in, unannounced
 
 PROMISED = {
     "command godwit key", "command godwit key ls", "flag godwit key --watch", "flag godwit key --no-watch",
+    "json one: help: .options", "json one: help: .options.watch string",
     "route GET /-/keys", "parameter GET /-/keys user", "json GET /-/keys: .count",
     "metric godwit_wait histogram", "series godwit_wait_sum", "label godwit_wait_sum drive",
     "json one: key ls: .keys", "json one: key ls: .keys[].age", "json one: key ls: .keys[].age number"}
@@ -21,7 +22,7 @@ PROMISED = {
     (["user"], "`GET /-/keys?user`", "`GET /-/keys` and a user"),
     (["godwit_wait"], "`godwit_wait`", "`godwit_waits`"),
     (["drive"], "`drive`", "`godwit_wait`"),
-    (["age"], "`keys[].age`", "`keys` and `godwit key ls`"),
+    (["age"], "`keys[].age`", "`keys`, `--age` and `godwit key ls`"),
     (["age number"], "`age`", "`number`"),
     ([".keys"], "`keys`", "`keys[].age`"),
 ])

@@ -34,13 +34,17 @@ def _command(words: list[str], present: Set[str]) -> Iterator[str]:
 
 
 def _member(line: str, present: Set[str]) -> Iterator[str]:
-    """Yields the outermost member that is gone, or else the one whose type has changed."""
+    """Yields the outermost member that is gone, or else the one whose type has changed. Some answers
+    have a member for each option, which goes with that option."""
     question, _, rest = line.rpartition(": ")
     steps = rest.split(" ")[0].split(".")
     for count in range(2, len(steps) + 1):
         path = ".".join(steps[:count]).rstrip("[]")
         if f"{question}: {path}" not in present or count == len(steps):
-            yield path.rpartition(".")[2]
+            parent, _, name = path.rpartition(".")
+            yield name
+            if parent.endswith((".options", ".settings")):
+                yield "--" + name
             return
 
 

@@ -230,5 +230,6 @@ def check(folder: pathlib.Path) -> None:
         # Some metrics and members appear only once a background job has run.
         end = time.monotonic() + 60
         while (missing := changelog.unannounced(promised, present, announced)) and time.monotonic() < end:
+            time.sleep(1)
             present |= _also_untyped({*answers(estate, openapi, missing), *metrics(estate)})
     assert not missing, "\n".join(["These are gone, and CHANGELOG.md does not name them:", *sorted(missing)])
