@@ -135,8 +135,8 @@ struct agent_release agent_release_asking(const char *user_agent,
     return agent;
 }
 
-/* The report's own member "version" is of no use, because whoever signs an
- * update chooses it. */
+/* Whoever signs an update chooses the report's own member "version". So it
+ * counts only where nothing else tells the releases apart. */
 static struct agent_release sender_of(const char *stored,
                                       const struct json_node *report)
 {
@@ -148,7 +148,11 @@ static struct agent_release sender_of(const char *stored,
     }
     /* Servers before 0.9.0 stored reports without their sender. */
     if (json_at(report, KEEP_ABLE) == nullptr) {
-        return LAST_WITHOUT_KEEP;
+        struct agent_release said =
+            release_of(json_text_or(report, "version", ""));
+
+        return is_older(said, LAST_WITHOUT_KEEP.name) ? tell_apart(said, report)
+                                                      : LAST_WITHOUT_KEEP;
     }
     return json_at(report, KEEP_TIMES_ABLE) == nullptr
                ? LAST_WITHOUT_TIMES
