@@ -7,10 +7,10 @@
  * then goes below the name of its directory.
  *
  * Releases up to 0.8.0 recorded those objects in DATA/watch-keys, which is
- * empty or missing on all other devices. Up to 65,536 slots of 8 bytes begin at
- * byte
- * 8. Bytes 8 and 9 of a key's SHA-256, big-endian, choose the slot. It holds
- * the number of the folder that used the key, and bytes 1 to 7 of that digest.
+ * empty or missing on all other devices. After its first 8 bytes come up to
+ * 65,536 slots of 8 bytes. Bytes 8 and 9 of a key's SHA-256, big-endian, choose
+ * the slot. It holds the number of the folder that used the key, and bytes 1 to
+ * 7 of that digest.
  *
  * Threads: the agent's loop.
  */
