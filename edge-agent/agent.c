@@ -781,7 +781,6 @@ static int start(struct agent *a, const struct agent_config *given,
     if (code == 0) {
         state_files_repair(c->data);
         flags_warn_of_recipients(c);
-        flags_warn_of_retired(c);
         code = flags_token(c->token_file, &a->token, err);
     }
     if (code == 0) {
@@ -816,6 +815,7 @@ static int start(struct agent *a, const struct agent_config *given,
     }
     options.loop = a->loop;
     options.token = a->token;
+    options.guards_socket = c->retired.token_always;
     options.below = a->below;
     options.fetch = a->fetch;
     options.sync = a->sync;

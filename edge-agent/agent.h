@@ -74,7 +74,7 @@ struct agent_config {
     char *log_level;
     struct {
         bool token_always;
-    } retired; /* accepted, and without effect */
+    } retired; /* still obeyed, but no longer offered */
 };
 
 /* All settings that any release has had. */

@@ -67,18 +67,6 @@ void flags_warn_of_recipients(const struct agent_config *c)
     }
 }
 
-void flags_warn_of_retired(const struct agent_config *c)
-{
-    for (const struct config_row *row = agent_table;
-         row != agent_current_options(); row++) {
-        if (row->type == CONFIG_BOOL &&
-            *(const bool *)((const char *)c + row->offset)) {
-            log_line(LOG_WARN, "a retired setting has no effect", "setting",
-                     row->key, NULL);
-        }
-    }
-}
-
 int flags_when_full(const char *text, enum spool_full *out, struct err *err)
 {
     static const char *const names[] = {[SPOOL_REFUSE] = "refuse",

@@ -90,11 +90,14 @@ static int refused(const char *what, int status, const struct buf *body,
 static int ask_path(const struct agent_config *c, struct ask *a,
                     const char *path, struct buf *body, struct err *err)
 {
-    char *socket = agent_socket(c);
+    char *socket = agent_socket(c), *token = NULL;
     struct buf own = {0};
     int status = 0;
     int code;
 
+    /* Only the agent knows whether a token is needed, and it will say so. */
+    (void)flags_token(c->token_file, &token, NULL);
+    a->token = token;
     a->socket = socket;
     a->path = path;
     code = ask(a, &status, body != NULL ? body : &own, err);
@@ -102,6 +105,7 @@ static int ask_path(const struct agent_config *c, struct ask *a,
         code = refused(path, status, body != NULL ? body : &own, err);
     }
     buf_free(&own);
+    free(token);
     free(socket);
     return code;
 }

@@ -162,6 +162,10 @@ int ask(const struct ask *a, int *status, struct buf *body, struct err *err)
     }
     buf_printf(&b, "%s %s HTTP/1.1\r\nHost: agent\r\nConnection: close\r\n",
                a->method, a->path);
+    /* A header that cannot be parsed would fail where no token is needed. */
+    if (a->token != NULL && !text_has_control(a->token, strlen(a->token))) {
+        buf_printf(&b, "Authorization: Bearer %s\r\n", a->token);
+    }
     buf_printf(&b, "%sContent-Length: %llu\r\n\r\n",
                a->fields != NULL ? a->fields : "",
                (unsigned long long)a->body_len + a->start.len);

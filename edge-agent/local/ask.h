@@ -25,6 +25,7 @@ struct ask_sink {
 
 struct ask {
     const char *socket;
+    const char *token; /* or NULL */
     const char *method;
     const char *path;   /* escaped */
     const char *fields; /* further lines of the head, or NULL */

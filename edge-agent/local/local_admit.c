@@ -1,9 +1,10 @@
 /* local_admit.c: decides whose requests the agent hears at all.
  *
- * Whoever may open the socket file may ask. Once the agent has a token, every
- * request over TCP needs it, because a proxy or a tunnel on the device connects
- * from the loopback address, whoever has asked. Without a token, only that
- * address may ask.
+ * Without a token, only the socket file and the loopback address may ask. Once
+ * the agent has one, every request over TCP needs it, because a proxy or a
+ * tunnel on the device connects from that address, whoever has asked. The
+ * socket stays free, unless a request or the settings show that a proxy may
+ * lead there too.
  */
 #include <string.h>
 
@@ -26,6 +27,22 @@ static bool is_foreign(const char *host)
            strspn(host, "0123456789.") < len &&
            (len < strlen(own) ||
             strncmp(host + len - strlen(own), own, strlen(own)) != 0);
+}
+
+static bool is_forwarded(const struct http_head *h)
+{
+    return http_field(h, "X-Forwarded-For") != nullptr ||
+           http_field(h, "X-Real-IP") != nullptr ||
+           http_field(h, "Forwarded") != nullptr;
+}
+
+static bool needs_token(const struct request *r)
+{
+    if (r->s3->options.token == nullptr) {
+        return r->x->peer == HTTP_PEER_REMOTE;
+    }
+    return r->x->peer != HTTP_PEER_SOCKET || r->s3->options.guards_socket ||
+           is_forwarded(&r->x->head);
 }
 
 /* An S3 client shows that it has the token by signing with it. */
@@ -65,8 +82,7 @@ bool local_admit(struct request *r)
     if (token != nullptr && shows_token(h, token)) {
         return true;
     }
-    if (r->x->peer == HTTP_PEER_REMOTE ||
-        (r->x->peer == HTTP_PEER_LOOPBACK && token != nullptr)) {
+    if (needs_token(r)) {
         refuse_stranger(r);
         return false;
     }

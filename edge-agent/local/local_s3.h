@@ -35,8 +35,9 @@ struct sync;
 #define LOCAL_S3_LIST_MAX 1000 /* S3: keys in a page */
 
 struct local_s3_options {
-    struct loop *loop; /* kept */
-    const char *token; /* that requests over TCP need, or NULL. Kept. */
+    struct loop *loop;  /* kept */
+    const char *token;  /* that requests over TCP need, or NULL. Kept. */
+    bool guards_socket; /* so do all requests at the socket file */
     /* Writes the members that /-/status shows beside the spool. */
     void (*status)(void *arg, struct json_writer *w);
     struct sync *sync;        /* kept; NULL if the agent delivers nowhere */

@@ -42,14 +42,21 @@ def test_each_setting_is_listed_above_and_shown_unless_it_is_retired():
     assert "token-always" not in util.run(EDGE, "man").stdout.replace("\\", "")
 
 
-def test_an_agent_runs_with_a_retired_setting_and_says_so(make_agent, tmp_path):
+def test_a_device_that_had_token_always_still_guards_its_socket(make_agent, tmp_path):
+    """A proxy on the device may lead there."""
     token, config = tmp_path / "token", tmp_path / "edge.conf"
     token.write_text("t" * 32 + "\n")
     token.chmod(0o600)
     config.write_text(f"token-file = {token}\ntoken-always = yes\n")
-    a = make_agent("--config", str(config), "--token-always")
-    assert re.search("retired.*token-always", a.text())
-    assert a.command("status", "--config", str(config)).returncode == 0
+    a = make_agent()
+    a.stop()
+    a.flags = ["--config", str(config)]
+    a.is_ready = lambda: a.command("status", "--config", str(config)).returncode == 0
+    a.start()
+    status, body, _ = a.ask("PUT", "/bucket/k", b"1")
+    assert status == 403 and b"token" in body, body
+    assert "token" in a.command("status").stderr
+    a.put("bucket/k", b"1", Authorization="Bearer " + "t" * 32)
     assert a.raw(b"GET /-/status HTTP/1.0\r\n\r\n").split()[1] == b"403"
 
 

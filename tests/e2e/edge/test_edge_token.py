@@ -1,4 +1,4 @@
-"""Goal: once an agent has a token, every request over TCP needs it, and the socket stays free.
+"""Goal: once an agent has a token, every request over TCP needs it, and the socket stays free for local programs.
 Method: plain requests, the agent's own commands, and S3 clients that have the token as their secret key."""
 import http.client
 import io
@@ -59,13 +59,21 @@ def test_the_loopback_needs_the_token(agent):
     assert over_tcp(agent, "GET", "/bucket/k", None, {"Authorization": "Bearer " + TOKEN}) == (200, b"private")
 
 
+@pytest.mark.parametrize("name", ["X-Forwarded-For", "X-Real-IP", "Forwarded"])
+def test_what_a_proxy_forwards_to_the_socket_needs_the_token(agent, name):
+    agent.put("bucket/k", b"private")
+    status, body, _ = agent.ask("GET", "/bucket/k", None, {name: "x"})
+    assert status == 403 and b"token" in body, body
+    assert agent.ask("GET", "/bucket/k", None, {name: "x", "Authorization": "Bearer " + TOKEN})[1] == b"private"
+
+
 def test_the_agents_commands_need_no_token(agent, tmp_path):
     (tmp_path / "token").unlink()
     (tmp_path / "file").write_text("content")
     assert agent.command("put", str(tmp_path / "file"), "bucket/k").returncode == 0
     assert "k" in agent.command("ls", "bucket").stdout
     assert agent.command("get", "bucket/k").stdout == "content"
-    assert agent.command("status").returncode == 0
+    assert agent.command("status", "--token-file", str(tmp_path / "token")).returncode == 0
     assert "(403)" not in agent.command("flush").stderr
 
 
