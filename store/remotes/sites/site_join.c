@@ -464,20 +464,33 @@ static int judge_own(struct joining *j, const struct site_item *item,
     return ERR_PRECONDITION;
 }
 
-/* The ledger knows a key or a membership by its user's id. So the revoked @item
- * is deleted before a new user of the same name can arrive and inherit it.
- * Without its @fact, a cluster that is joined would keep its own value. */
-static void delete_there(struct joining *j, const struct site_item *item,
-                         const struct site_item *fact)
+static bool is_planned(const struct joining *j, const char *name)
 {
-    enum site_kind kind = site_kind_of(item->name);
-
-    if ((kind == SITE_KEY || kind == SITE_MEMBER) &&
-        site_find(&j->here.present, item->name) == nullptr &&
-        site_find(&j->renamed, item->name) == nullptr) {
-        site_copy(fact, &j->first);
-        site_items_add(&j->first, item->name)->stamp = item->stamp + 1;
+    for (size_t i = 0; i < j->first.count; i++) {
+        if (strcmp(j->first.list[i].name, name) == 0) {
+            return true;
+        }
     }
+    return false;
+}
+
+/* A key or a membership names its user only by name. So if that user is removed
+ * or renamed, @item is deleted before a namesake can arrive and inherit it. It
+ * stays if this cluster has it too, or if a rename has given it a new value. */
+static void delete_with_user(struct joining *j, const struct site_item *item)
+{
+    const struct site_item *user =
+        site_exists(item) ? revocation_user_of(item, &j->there) : nullptr;
+
+    if (!ends_there(j, user) ||
+        site_find(&j->here.present, item->name) != nullptr ||
+        is_planned(j, item->name)) {
+        return;
+    }
+    /* Without the fact, a cluster that is joined would keep its own value. */
+    site_copy(site_ledger_revocation(user, &j->there, &j->here.present),
+              &j->first);
+    site_items_add(&j->first, item->name)->stamp = item->stamp + 1;
 }
 
 /* A first join removes nothing from the group. */
@@ -487,8 +500,8 @@ static int judge_theirs(struct joining *j, const struct site_item *item,
     const struct site_item *fact =
         site_ledger_revocation(item, &j->there, &j->here.present);
 
+    delete_with_user(j, item);
     if (ends_there(j, item)) {
-        delete_there(j, item, fact);
         return announce_removal(j, item, &j->there, err);
     }
     if (fact != NULL && !revocation_revokes(site_find(&j->there, fact->name))) {

@@ -217,9 +217,13 @@ def test_a_namesake_inherits_nothing_when_its_site_returns(make_server, count):
     for site in sites[1:]:
         site.join(a)
         wait_until_synced(*sites[:sites.index(site) + 1])
-    add_user(a.server, "/twice")
-    iam(a.server).create_group(GroupName="staff")
-    iam(a.server).add_user_to_group(GroupName="staff", UserName="twice")
+    at_a, at_b = iam(a.server), iam(b.server)
+    names = ("twice", "renamed", "left", "right")
+    for group in ("staff", "late"):
+        at_a.create_group(GroupName=group)
+    for name in names:
+        add_user(a.server, "/" + name)
+        at_a.add_user_to_group(GroupName="staff", UserName=name)
     wait_until_synced(*sites)
     if third:
         leave(b)
@@ -227,8 +231,23 @@ def test_a_namesake_inherits_nothing_when_its_site_returns(make_server, count):
     else:
         leave(b, a)
     b.cli("user", "rm", "/twice")
-    iam(b.server).create_user(UserName="twice")
+    for old, new in (("renamed", "successor"), ("left", "aside"), ("right", "left"), ("aside", "right")):
+        at_b.update_user(UserName=old, NewUserName=new)
+    for name in ("twice", "renamed"):
+        at_b.create_user(UserName=name)
+    late_keys = {}  # The site that has left never sees these, so its ledger cannot name them.
+    for name in names:
+        key = at_a.create_access_key(UserName=name)["AccessKey"]
+        late_keys[name] = key["AccessKeyId"], key["SecretAccessKey"]
+        at_a.add_user_to_group(GroupName="late", UserName=name)
+    if third:
+        wait_until_synced(a, *third)
     b.join(a)
     wait_until_synced(*sites)
-    assert answers("twice", *sites) == {GONE}
-    assert [iam(site.server).list_groups_for_user(UserName="twice")["Groups"] for site in sites] == [[]] * count
+    for site in sites:
+        for name in names:
+            found = {answer(site.server, keys) for keys in (keys_of(name), late_keys[name])}
+            assert found == {GONE if name == "twice" else "NoSuchBucket"}, name
+        for group in ("staff", "late"):
+            members = {user["UserName"] for user in iam(site.server).get_group(GroupName=group)["Users"]}
+            assert members == {"successor", "left", "right"}, group
