@@ -659,6 +659,7 @@ static int exchange(struct s3_client *c, struct s3_call *k,
         q.body_size = k->body->size;
     }
     rc = http_client_request(c->http, &q, r, err);
+    k->was_heard |= rc == 0;
     if (http_response_header(r, "x-guploader-uploadid") != NULL) {
         atomic_store(&c->soft_deletes, true);
     }

@@ -66,6 +66,7 @@ struct s3_call {
     bool over_limit; /* a rate limit refused the attempt before it began */
     bool checksums;  /* the attempt has such headers, which may be at fault */
     bool is_virtual; /* the attempt has the bucket's name in the host name */
+    bool was_heard;  /* an answer has come, even if the guard has rejected it */
 };
 
 /* Append "name=value" (value may be NULL: just "name"), encoded. */

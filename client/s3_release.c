@@ -94,7 +94,7 @@ int s3_client_validate_release(struct s3_client *c, struct err *err)
     int rc = s3_call_unchecked(c, &k, &r, &why);
     http_response_free(&r);
     /* The next request would only wait as long for the same failure. */
-    if (rc == ERR_UNAVAILABLE && k.status == 0) {
+    if (rc == ERR_UNAVAILABLE && !k.was_heard) {
         return err_set(err, rc, "%s", why.text);
     }
     return validate(c, peer, err);

@@ -126,6 +126,17 @@ def test_a_link_waits_for_the_upgrade_and_says_why(pair, aged, side, tmp_path):
     assert len(there.client().list_object_versions(Bucket="photos")["Versions"]) == 4
 
 
+def test_a_proxy_that_answers_the_question_itself_is_no_wrong_store(pair, aged, tmp_path):
+    here, there = pair
+    relay = aged(there, server=PREVIOUS)
+    relay.answer = lambda request: (200, b"ok") if request.path == "/-/live" else None
+    add_remote(here, relay, there.credentials, tmp_path)
+    here.cli("link", "add", "photos", "dr")
+    here.client().put_object(Bucket="photos", Key="k", Body=b"data")
+    eventually(lambda: keys_of(root_of(there), "photos") == ["k"])
+    assert not alarms(here)
+
+
 def test_no_link_is_made_to_an_old_store(make_server, aged, tmp_path):
     here, there = make_server(), make_server()
     versioned(root_of(here), "photos")
