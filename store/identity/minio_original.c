@@ -121,6 +121,12 @@ bool minio_original_show(const char *bucket, const void *stored, size_t len,
     return has;
 }
 
+static bool is_translated(const struct json_node *statement)
+{
+    return json_is_text(statement, "Condition.StringEquals.aws:PrincipalType",
+                        "Anonymous");
+}
+
 bool minio_original_is_translation(const void *text, size_t len)
 {
     struct json_tree *tree = NULL;
@@ -133,9 +139,24 @@ bool minio_original_is_translation(const void *text, size_t len)
     all = iam_statement_list(json_tree_root(tree));
     for (const struct json_node *s = json_tree_first(all); is && s != NULL;
          s = json_tree_next(all, s)) {
-        is = json_is_text(s, "Condition.StringEquals.aws:PrincipalType",
-                          "Anonymous");
+        is = is_translated(s);
     }
     json_tree_free(tree);
     return is;
+}
+
+bool minio_original_concerns_users(const void *stored, size_t len)
+{
+    struct json_tree *tree = nullptr;
+    bool does = false;
+
+    if (json_tree_read(stored, len, &tree, nullptr) != 0) {
+        return true;
+    }
+    IAM_EACH_STATEMENT (s, json_tree_root(tree)) {
+        does |= !is_translated(s) &&
+                (iam_statement_denies(s) || !iam_statement_names_everyone(s));
+    }
+    json_tree_free(tree);
+    return does;
 }

@@ -17,6 +17,9 @@ struct buf;
 struct err;
 struct json_node;
 
+/* Marks an answer of GetBucketPolicy that has an original. */
+#define MINIO_ORIGINAL_HEADER "x-godwit-minio-policy"
+
 /* Like minio_policy_of_bucket, for a valid @policy, which the result includes.
  * It also returns ERR_BAD_INPUT if the two together are too large. */
 int minio_original_keep(const struct json_node *policy, const char *bucket,
@@ -30,5 +33,10 @@ bool minio_original_show(const char *bucket, const void *stored, size_t len,
 /* Returns true if the valid policy @text is a translation already, as a
  * migration sends it. No policy that can be translated looks like one. */
 bool minio_original_is_translation(const void *text, size_t len);
+
+/* Returns true if the policy @stored denies users something, or names any. A
+ * translation would drop that, since it concerns only anonymous requests. */
+[[nodiscard]] bool minio_original_concerns_users(const void *stored,
+                                                 size_t len);
 
 #endif

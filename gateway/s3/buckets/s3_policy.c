@@ -140,31 +140,34 @@ static int read_for_minio(const struct request *r, const struct buf *text,
     return rc;
 }
 
-/* Appends the policy @c as MinIO had it. Returns false if it is no translation.
- */
-static bool show_for_minio(const char *bucket, const struct meta_config *c,
-                           struct buf *out)
-{
-    return minio_original_show(bucket, c->value, c->len, out) ||
-           minio_view_show(bucket, c->value, c->len, out);
-}
-
-/* Godwit's own command and console write AWS's language, unless they edit a
- * policy that they were shown in MinIO's. */
+/* Under the name minio, a new policy has MinIO's meaning, unless the users that
+ * the present one binds would lose by that. Godwit's own command and console
+ * write AWS's language, unless they were shown MinIO's. */
 static bool is_written_for_minio(const struct request *r,
                                  const struct meta_config *there)
 {
-    if (!dialect_is_minio(r) || !dialect_is_godwit(r)) {
-        return dialect_is_minio(r);
+    [[gnu::cleanup(buf_free)]] struct buf original = {};
+
+    if (!dialect_is_minio(r)) {
+        return false;
     }
+    if (there->value == nullptr) {
+        return !dialect_is_godwit(r);
+    }
+    return dialect_is_godwit(r)
+               ? minio_original_show(r->bucket, there->value, there->len,
+                                     &original)
+               : !minio_original_concerns_users(there->value, there->len);
+}
 
-    [[gnu::cleanup(buf_free)]] struct buf shown = {0};
-
-    return there->value != nullptr && show_for_minio(r->bucket, there, &shown);
+/* Returns true if the caller sees translated statements as MinIO had them. */
+static bool sees_views(const struct request *r)
+{
+    return dialect_is_mc(r) || (dialect_is_minio(r) && !dialect_is_godwit(r));
 }
 
 /* Replaces @text and *@policy where they have MinIO's meaning: wholly if they
- * were written for MinIO, and else in what mc was shown and now writes back. */
+ * were written for MinIO, and else in the views that are written back. */
 static int translate(const struct request *r, const struct meta_config *there,
                      struct buf *text, struct iam_policy **policy,
                      struct err *err)
@@ -179,7 +182,7 @@ static int translate(const struct request *r, const struct meta_config *there,
     }
     if (wholly) {
         rc = read_for_minio(r, text, &translated, err);
-    } else if (dialect_is_mc(r)) {
+    } else if (sees_views(r)) {
         rc = minio_view_merge(r->bucket, there->value, there->len, text,
                               &translated, err);
     }
@@ -271,10 +274,12 @@ static void show_status(struct request *r, const struct meta_config *c)
 /* Returns false if the caller is to see the policy @c as it is stored. */
 static bool show_untranslated(struct request *r, const struct meta_config *c)
 {
-    if (dialect_is_minio(r)) {
-        return show_for_minio(r->bucket, c, &r->reply_body);
+    if (dialect_is_minio(r) &&
+        minio_original_show(r->bucket, c->value, c->len, &r->reply_body)) {
+        reply_header(r, MINIO_ORIGINAL_HEADER, "1");
+        return true;
     }
-    return dialect_is_mc(r) &&
+    return sees_views(r) &&
            minio_view_show(r->bucket, c->value, c->len, &r->reply_body);
 }
 

@@ -1,4 +1,5 @@
 #include "store/remotes/moves/move.h"
+#include "store/identity/minio_original.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -170,13 +171,35 @@ int move_get_document(struct s3_client *client, const char *bucket,
     return rc;
 }
 
+/* Under the name minio, a Godwit shows a policy as it was written for MinIO. */
+[[nodiscard]] static int ask_meaning(struct s3_client *client,
+                                     const char *bucket, bool *of_minio,
+                                     struct err *err)
+{
+    const char *const pairs[] = {"policy", "", nullptr};
+    const struct s3_put at = {.bucket = bucket};
+    struct http_response response = {};
+    struct remote_bucket there = {.kind = REMOTE_PLAIN};
+    int rc = remote_ask_bucket(client, bucket, &there, err);
+
+    *of_minio = there.kind == REMOTE_MINIO;
+    if (rc != 0 || there.kind != REMOTE_GODWIT) {
+        return rc == ERR_UNSUPPORTED ? 0 : rc; /* MinIO has versioning */
+    }
+    rc = s3_client_call(client, "GET", &at, pairs, &response, err);
+    *of_minio =
+        http_response_header(&response, MINIO_ORIGINAL_HEADER) != nullptr;
+    http_response_free(&response);
+    return rc;
+}
+
 /* The document is "" if the bucket has none, or its store has no such setting.
  */
 static int put_setting(struct s3_client *client, const char *bucket,
                        const char *setting, struct json_writer *w,
                        struct err *err)
 {
-    struct remote_bucket there = {.kind = REMOTE_PLAIN};
+    bool of_minio = false;
     char *document = NULL;
     int rc = strcmp(setting, "quota") == 0
                  ? get_quota(client, bucket, &document, err)
@@ -185,14 +208,13 @@ static int put_setting(struct s3_client *client, const char *bucket,
     if (rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED) {
         rc = 0;
     } else if (rc == 0 && strcmp(setting, "policy") == 0) {
-        rc = remote_ask_bucket(client, bucket, &there, err);
-        rc = rc == ERR_UNSUPPORTED ? 0 : rc; /* MinIO has versioning */
+        rc = ask_meaning(client, bucket, &of_minio, err);
     }
     if (rc != 0) {
         free(document);
         return rc;
     }
-    if (there.kind == REMOTE_MINIO) {
+    if (of_minio) {
         json_write_bool(w, "minio", true);
     }
     json_write_text(w, "document", document != NULL ? document : "");
