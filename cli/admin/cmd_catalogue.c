@@ -733,10 +733,9 @@ static int resume(const struct options *o, struct err *err)
         return explain_resume(o, err);
     }
     return cli_show(&o->common, "POST", "/-/catalogue/resume",
-                              STRINGS("force", o->force ? "" : NULL, "drill",
-                                      o->drill ? "" : NULL, "live",
-                                      o->live ? "" : NULL),
-                              print_resumed, err);
+                    STRINGS("force", o->force ? "" : NULL, "drill",
+                            o->drill ? "" : NULL, "live", o->live ? "" : NULL),
+                    print_resumed, err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)

@@ -377,7 +377,8 @@ static int await_one(const struct options *o, const char *text,
                 shown = versions;
             }
             if (answer_u64(e, "start_ms?") != 0) {
-                rc = cli_ask(&o->common, "POST", PATH, STRINGS("start", text), NULL, err);
+                rc = cli_ask(&o->common, "POST", PATH, STRINGS("start", text),
+                             NULL, err);
             } else {
                 print_waiting(e, began_ms, &waiting);
             }

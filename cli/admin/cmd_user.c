@@ -197,7 +197,8 @@ static int tell(const struct options *o, const char *path,
         json_write_finish(&w);
         rc = cli_post(&o->common, path, pairs, &body, out, err);
     }
-    if (rc == 0 && o->kind != NULL && strcmp(o->kind, "tenant") == 0 && o->policy != NULL) {
+    if (rc == 0 && o->kind != NULL && strcmp(o->kind, "tenant") == 0 &&
+        o->policy != NULL) {
         warn_of_tenant((char *)policy.data);
     }
     buf_free(&policy);

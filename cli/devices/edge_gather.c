@@ -54,8 +54,7 @@ static size_t write_rules(const struct config_list *prefixes,
     return added;
 }
 
-int edge_gather_check(const struct edge_options *o, 
-                      struct err *err)
+int edge_gather_check(const struct edge_options *o, struct err *err)
 {
     struct edge_policy policy;
     struct buf text = {0};

@@ -33,7 +33,8 @@ static bool is_write(const struct request *r)
  * unsigned header. */
 static bool is_denied(const struct request *r)
 {
-    return r->status == 403 || r->error == S3_MinioUnsignedHeader || (r->status >= 400 && r->rule == AUDIT_BY_LOCK);
+    return r->status == 403 || r->error == S3_MinioUnsignedHeader ||
+           (r->status >= 400 && r->rule == AUDIT_BY_LOCK);
 }
 
 _Static_assert((int)STORE_TELLING_DENIED == (int)AUDIT_LEVEL_DENIED &&

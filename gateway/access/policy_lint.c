@@ -350,8 +350,7 @@ int policy_lint_for_minio(const struct request *r,
     if (minio_policy_refuse_misspelt(policy, &found) != 0) {
         log_line(LOG_WARN, "a new policy has a name that may be misspelt",
                  "err", found.text, "todo",
-                 "correct it, because a misspelt Deny denies nothing",
-                 NULL);
+                 "correct it, because a misspelt Deny denies nothing", NULL);
     }
     return 0;
 }

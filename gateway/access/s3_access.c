@@ -619,8 +619,7 @@ bool s3_drops_acl(struct request *r, const struct access_bucket *b,
         (b != NULL && (b->block & ACCESS_BLOCK_ACLS) != 0)) {
         return false;
     }
-    if (r->user == NULL &&
-        e->key != NULL) {
+    if (r->user == NULL && e->key != NULL) {
         return true; /* in MinIO, only the bucket's policy opens an upload */
     }
     if (!r->store->options->ignore_public_acls || !s3_grants_public(r)) {

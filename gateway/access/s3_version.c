@@ -222,10 +222,11 @@ void s3_put_bucket_versioning(struct request *r)
         if (has_object_lock(r)) {
             r->rule = AUDIT_BY_LOCK;
         }
-        reply_error(r, dialect_error(r, S3_InvalidBucketState, S3_MinioBucketState),
-                    "An Object Lock or replication configuration is present "
-                    "on this bucket, so the versioning state cannot be "
-                    "changed.");
+        reply_error(
+            r, dialect_error(r, S3_InvalidBucketState, S3_MinioBucketState),
+            "An Object Lock or replication configuration is present "
+            "on this bucket, so the versioning state cannot be "
+            "changed.");
     } else if (request_ok(r, rc, &err)) {
         reply(r, 200);
     }

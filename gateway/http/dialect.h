@@ -15,7 +15,8 @@
 #include "gateway/http/request.h"
 #include "store/store.h"
 
-/* The limit that MinIO shows in a list of uploads or parts, if none is asked. */
+/* The limit that MinIO shows in a list of uploads or parts, if none is asked.
+ */
 constexpr uint64_t DIALECT_MINIO_PAGE_MAX = 10000;
 
 /* Returns true if the server was started under the name "minio". */

@@ -14,7 +14,6 @@
 #include "meta/tables/users/meta_group.h"
 #include "store/store.h"
 
-
 /* ---- what both have ---- */
 
 static int read_status(const char *status, bool *disabled, struct err *err)

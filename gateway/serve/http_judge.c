@@ -327,7 +327,8 @@ static bool judge_admin(struct request *r)
  * check for readiness, too. */
 static enum s3_op minio_probe(const struct request *r)
 {
-    if (!text_starts(r->path, "/minio/health/") || (r->param_count > 0 && !dialect_is_minio(r)) ||
+    if (!text_starts(r->path, "/minio/health/") ||
+        (r->param_count > 0 && !dialect_is_minio(r)) ||
         (strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0) ||
         request_header(r, "authorization") != NULL) {
         return S3_OP_NONE;
@@ -373,7 +374,8 @@ static bool route(struct request *r)
 
     r->op = s3_route(&in, &refusal, &why);
     if (r->op == S3_OP_NONE) {
-        if (dialect_is_minio(r) && !in.has_bucket && strcmp(r->method, "HEAD") == 0) {
+        if (dialect_is_minio(r) && !in.has_bucket &&
+            strcmp(r->method, "HEAD") == 0) {
             reply_error(r, S3_InvalidRequest, nullptr);
         } else if (r->user == NULL) { /* nobody learns what there is */
             reply_error(r, S3_AccessDenied, NULL);

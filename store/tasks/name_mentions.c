@@ -99,8 +99,7 @@ static int follow_once(struct follow *f, const struct meta_bucket *b,
         iam_rename_in_openers(rules->value, rules->len, &f->name, &text)) {
         COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(b->name),
                 .kind = META_CONFIG_STORE_POLICY, .value = bytes_of_buf(&text));
-        command_config_replaces(&command,
-                                bytes_at(rules->value, rules->len));
+        command_config_replaces(&command, bytes_at(rules->value, rules->len));
         rc = e->propose(e, &command, err);
         bucket_rules_forget(e->store, b->name);
     }

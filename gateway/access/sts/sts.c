@@ -263,7 +263,8 @@ static void give_session(struct request *r, const struct sts_form *f,
                     "with an access key");
         return;
     }
-    if (kind == SESSION_ASSUMED && c.role[0] == '\0' && dialect_is_minio(r) && is_service_account(r)) {
+    if (kind == SESSION_ASSUMED && c.role[0] == '\0' && dialect_is_minio(r) &&
+        is_service_account(r)) {
         reply_error(r, S3_AccessDenied,
                     "as in MinIO, a service account gets no session from "
                     "AssumeRole; sign with the user's own key, or call "

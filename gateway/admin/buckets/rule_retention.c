@@ -78,11 +78,10 @@ static void propose_retention(struct scan *s, const struct meta_list_entry *e,
                               uint64_t until_ms)
 {
     struct request *r = s->request;
-    const struct command_more more = {
-        .version = e->version,
-        .lock = META_LOCK_GOVERNANCE,
-        .retain_ms = until_ms,
-        .ordered = true};
+    const struct command_more more = {.version = e->version,
+                                      .lock = META_LOCK_GOVERNANCE,
+                                      .retain_ms = until_ms,
+                                      .ordered = true};
     struct command_actor who;
     struct change *c;
 

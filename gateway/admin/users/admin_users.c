@@ -240,8 +240,10 @@ static int take_member(struct asked *a, const struct json_node *m,
         unsigned forms; /* in which it may have a value */
     } members[] = {
         {"name", &a->name, NEW_USER | USER_POLICY | NEW_KEY},
-        {"access_key", &a->access_key, NEW_USER | USER_POLICY | NEW_KEY | ROTATION},
-        {"secret_key", &a->secret_key, NEW_USER | USER_POLICY | NEW_KEY | ROTATION},
+        {"access_key", &a->access_key,
+         NEW_USER | USER_POLICY | NEW_KEY | ROTATION},
+        {"secret_key", &a->secret_key,
+         NEW_USER | USER_POLICY | NEW_KEY | ROTATION},
         {"policy", &a->policy, NEW_USER | USER_POLICY | NEW_KEY},
         {"account", &a->account, NEW_USER},
         {"attach", &a->attach, NEW_USER | USER_POLICY},
@@ -353,7 +355,9 @@ static int add_account(struct request *r, const struct asked *a,
     strcpy(row, a->name);
     rc = account_life_create(r, row, kind, a->policy, err);
     return rc == ERR_EXISTS
-               ? err_set(err, rc, "%s: already exists (names are not case-sensitive)", row)
+               ? err_set(err, rc,
+                         "%s: already exists (names are not case-sensitive)",
+                         row)
                : rc;
 }
 

@@ -212,7 +212,7 @@ void s3_put_bucket_policy(struct request *r)
     if (r->document.len == 0 && dialect_is_minio(r)) {
         reply_error(r, S3_MissingContentLength, "the policy is empty");
     } else if (read_policy(r, there, &text, &policy, &err) != 0 ||
-        translate(r, there, &text, &policy, &err) != 0) {
+               translate(r, there, &text, &policy, &err) != 0) {
         reply_error(r, S3_MalformedPolicy, "%s", err.text);
     } else if (policy == NULL) {
         set_policy(r, "", 0);

@@ -74,7 +74,8 @@ static bool max_param(struct request *r, const char *name, uint64_t cap,
 }
 
 /* What v1, v2 and uploads have in common. */
-static bool common_params(struct listing *l, const char *max_name, uint64_t minio_default)
+static bool common_params(struct listing *l, const char *max_name,
+                          uint64_t minio_default)
 {
     struct request *r = l->request;
 

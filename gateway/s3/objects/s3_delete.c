@@ -198,9 +198,7 @@ static int delete_keys(struct request *r, const struct xml_delete *d,
 
     size_t *at = mem_calloc(d->count, sizeof *at);
     uint64_t *versions = mem_calloc(d->count, sizeof *versions);
-    struct command_more more = {
-        .bypass = bypass,
-        .itemized = bypass};
+    struct command_more more = {.bypass = bypass, .itemized = bypass};
     uint8_t *codes = mem_alloc(META_DELETE_MAX);
     uint64_t *markers = mem_calloc(META_DELETE_MAX, sizeof *markers);
     struct meta_proposal proposal = {.codes = codes, .markers = markers};

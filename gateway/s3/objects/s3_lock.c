@@ -297,7 +297,10 @@ static void set(struct request *r, enum command_type type,
 
 static void reply_no_lock(struct request *r)
 {
-    reply_error(r, dialect_error(r, S3_NoSuchObjectLockConfiguration, S3_MinioNoObjectLock), nullptr);
+    reply_error(r,
+                dialect_error(r, S3_NoSuchObjectLockConfiguration,
+                              S3_MinioNoObjectLock),
+                nullptr);
 }
 
 /* The version that is asked about, in a bucket with Object Lock. False: a reply

@@ -16,9 +16,7 @@
 static bool set_tags(struct request *r, uint64_t which, const struct buf *tags)
 {
     struct command_more more = {
-        .version = which,
-        .tags = bytes_of_buf(tags),
-        .ordered = true};
+        .version = which, .tags = bytes_of_buf(tags), .ordered = true};
     struct err err = {{0}};
     int rc;
 

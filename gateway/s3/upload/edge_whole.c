@@ -350,8 +350,7 @@ static int name_it(struct request *r, struct edge_whole *w,
             .attrs = bytes_of_buf(&attrs), .time_ms = r->date_ms);
     command_add_more(&r->command, 0, w->more);
     /* A limit must not count the parts and the object together. */
-    command_add_more(&r->command, 0,
-                     &(struct command_more){.upload = u->id});
+    command_add_more(&r->command, 0, &(struct command_more){.upload = u->id});
     version_order_add_option(&r->command);
     rc = same_target_wait(r, err);
     if (rc == 0) {

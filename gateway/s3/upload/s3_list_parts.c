@@ -102,7 +102,8 @@ void s3_list_parts(struct request *r)
     int rc;
 
     if (!request_upload_id(r, id) || !request_url_encoding(r, &encode) ||
-        !request_param_u64(r, "max-parts", DIALECT_MINIO_PAGE_MAX, 0, INT32_MAX, &asked) ||
+        !request_param_u64(r, "max-parts", DIALECT_MINIO_PAGE_MAX, 0, INT32_MAX,
+                           &asked) ||
         !request_param_u64(r, "part-number-marker", 0, 0, INT32_MAX, &after)) {
         return;
     }
@@ -114,7 +115,8 @@ void s3_list_parts(struct request *r)
     }
     if (request_ok(r, rc, &err)) {
         shown = count < max ? count : (size_t)max;
-        show_parts(r, &u, encode, after, dialect_is_minio(r) ? asked : max, parts, shown, count > shown);
+        show_parts(r, &u, encode, after, dialect_is_minio(r) ? asked : max,
+                   parts, shown, count > shown);
     }
     for (size_t i = 0; i < count; i++) {
         meta_part_free(&parts[i]);

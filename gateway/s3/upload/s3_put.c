@@ -204,7 +204,8 @@ void s3_put_object(struct request *r)
 /* False: a reply was made. */
 static bool part_number(struct request *r, uint64_t *number)
 {
-    if (dialect_is_minio(r) && strcmp(request_param_text(r, "partNumber"), "0") == 0) {
+    if (dialect_is_minio(r) &&
+        strcmp(request_param_text(r, "partNumber"), "0") == 0) {
         return reply_refuse(r, S3_InvalidPart, "partNumber must be at least 1");
     }
     if (!request_param_u64(r, "partNumber", 0, 1, META_PARTS_MAX, number)) {
