@@ -130,7 +130,7 @@ int remote_use_agrees(struct store *store, struct s3_client *client,
     int rc;
 
     if (u.kind == USE_FOLLOW) {
-        return 0; /* a copy that is lost is written again */
+        return find_followed_copy(&s, err);
     }
     if (u.kind == USE_CLASS) {
         return find_class(&s, err);

@@ -64,7 +64,7 @@ struct contact {
     bool linked, followed; /* it has such a use */
     bool plain;            /* its store has been tried, and speaks only S3 */
     bool tried;            /* the store has not offered its protocol */
-    bool unproved;         /* the store has refused to show what it has */
+    bool unproved;         /* the store has refused the key, or a listing */
     bool numbered;         /* the store's answers have request ids */
     bool overtaken;        /* the remote or its marks have changed meanwhile */
     uint64_t revision, began_us, ended_us;
@@ -111,20 +111,33 @@ static void ask_deployment(struct contact *c)
     buf_free(&json);
 }
 
+/* A store that does not know the key may be anybody's. One that only denies a
+ * right does know it. */
+static bool refuses_key(const struct err *why)
+{
+    return text_starts(why->text, "InvalidAccessKeyId") ||
+           text_starts(why->text, "SignatureDoesNotMatch");
+}
+
 static int ask_versioning(struct contact *c, struct err *err)
 {
+    struct err why = {};
     char *s = NULL;
     int rc =
-        s3_client_get_document(c->client, c->bucket, "versioning", &s, err);
+        s3_client_get_document(c->client, c->bucket, "versioning", &s, &why);
     enum s3_versioning_state state = s3_abilities_versioning(s);
 
+    c->unproved |= rc == ERR_DENIED && refuses_key(&why);
     if (state != S3_VERSIONS_UNKNOWN) {
         c->seen.of[MARK_VERSIONING] = MARK_OF(state == S3_VERSIONS_ENABLED);
     } else if (rc == 0 && !c->numbered && strstr(s, "<ListBucket") == NULL) {
-        rc = err_set(err, ERR_IO, "the answer is not that of an S3 store");
+        rc = err_set(&why, ERR_IO, "the answer is not that of an S3 store");
     }
     free(s);
-    return s3_trial_is_refusal(rc) ? 0 : rc;
+    if (rc == 0 || s3_trial_is_refusal(rc)) {
+        return 0;
+    }
+    return err_set(err, rc, "%s", why.text);
 }
 
 static uint64_t hash_of(const char *bucket)

@@ -74,6 +74,17 @@ def test_a_remote_gets_its_identity_at_the_first_contact_that_agrees_with_what_w
         await_words("its bucket is new", "link check linked")
 
 
+def test_a_store_that_refuses_the_key_is_not_taken_for_the_remote_of_an_empty_link(tmp_path):
+    with states.unpacked("remote-0.3.0", tmp_path) as s:
+        s.here.start().client().delete_object(Bucket="linked", Key="k")
+        with contextlib.closing(Server(port=states.PORTS["there"])):
+            eventually(lambda: "InvalidAccessKeyId" in (done := s.attempt("link check linked")).stdout + done.stderr,
+                       timeout=300, every=0.2)
+        s.there.start()
+        s.cli("move prove dr moved")
+        assert md5(s.here.raw().get("tiered", "k").body) == s.expect["tiered"]
+
+
 def test_erasures_outlast_the_upgrade_and_another_restore(tmp_path):
     with states.unpacked("erasures-0.4.0", tmp_path) as s:
         far, root = root_of(s.there.start()), root_of(s.here.start())
