@@ -20,11 +20,14 @@ PROMISED = {
     (["godwit key", "key ls"], "`godwit key`", "`key`"),
     (["/-/keys"], "`GET /-/keys`", "`GET /-/keys/old`"),
     (["user"], "`GET /-/keys?user`", "`GET /-/keys` and a user"),
+    (["user"], "The parameter `user`\n  of `GET /-/keys`", "- `GET /-/keys`\n- `user` of `GET /-/site`"),
+    (["count"], "`count` of `GET /-/keys`", "`GET /-/keys`\n\n`count` of `godwit key ls`"),
     (["godwit_wait"], "`godwit_wait`", "`godwit_waits`"),
-    (["drive"], "`drive`", "`godwit_wait`"),
-    (["age"], "`keys[].age`", "`keys`, `--age` and `godwit key ls`"),
-    (["age number"], "`age`", "`number`"),
-    ([".keys"], "`keys`", "`keys[].age`"),
+    (["drive"], "`drive` of `godwit_wait`", "`drive` of `godwit_up`"),
+    (["age"], "`keys[].age` of `godwit key ls`", "`keys`, `--age` and `godwit key ls`"),
+    (["age"], "`age` of `godwit key ls --json`", "`age` of `godwit user ls`"),
+    (["age number"], "`age` of `godwit key ls`", "`number` of `godwit key ls`"),
+    ([".keys"], "`keys` of `godwit key ls`", "`keys[].age` of `godwit key ls`"),
 ])
 def test_only_its_own_name_announces_a_change(gone, enough, too_little):
     present = {line for line in PROMISED if not any(part in line for part in gone)}

@@ -6,17 +6,23 @@ from rig import ROOT
 from rig.releases.release import LAST
 
 
-def names_in(text: str) -> set[str]:
-    """Returns the names that stand in backticks in @text. Prose may have any word, so it does not count.
-    Each span is a name, and so are its options, routes and parameters, and the last member of a JSON path."""
-    names = set()
-    for span in re.findall(r"`([^`\n]+)`", text):
+def _names_in_item(item: str) -> set[str]:
+    names, words, owners = set(), set(), set()
+    for span in re.findall(r"`([^`\n]+)`", item):
         names.add(span)
         names.update(re.findall(r"(?<![\w/-])(--?[a-z][\w-]*|/-/[\w/-]+)", span))
-        names.update(re.findall(r"[?&]([\w-]+)", span))
-        if path := re.fullmatch(r"(?:[\w\[\]]*\.)*(\w+)(?:\[])?", span):
-            names.add(path[1])
-    return names
+        owners.update(re.findall(r"/-/[\w/-]+|^godwit(?:_| |-edge )\w+", span))
+        words.update(re.findall(r"[?&]([\w-]+)", span))
+        if path := re.fullmatch(r"(?:[\w\[\]]*\.)*([\w-]+)(?:\[])?", span):
+            words.add(path[1])
+    return names | {f"{word} of {owner}" for word in words for owner in owners}
+
+
+def names_in(text: str) -> set[str]:
+    """Returns the names that stand in backticks in @text. Prose may have any word, so it does not count.
+    Each span is a name, and so are its options and routes. Parameters, labels and JSON members are common
+    words, so each is "WORD of OWNER", for the routes, commands and metrics of its own item or paragraph."""
+    return {name for item in re.split(r"\n(?:\n|- )", text) for name in _names_in_item(item)}
 
 
 def announced() -> set[str]:
@@ -33,16 +39,30 @@ def _command(words: list[str], present: Set[str]) -> Iterator[str]:
             yield name
 
 
+def _words(line: str) -> list[str]:
+    """Returns the method and route, or the command line, whose answer has the JSON member of @line."""
+    return line.rpartition(": ")[0].removeprefix("json ").rpartition(": ")[2].split()
+
+
 def _member(line: str, present: Set[str]) -> Iterator[str]:
     """Yields the outermost member that is gone, or else the one whose type has changed. Some answers
     have a member for each option, which goes with that option."""
     question, _, rest = line.rpartition(": ")
     steps = rest.split(" ")[0].split(".")
+    match _words(line):
+        case ["GET", route]:
+            owner = route
+        case ["godwit-edge", command, *_]:
+            owner = f"godwit-edge {command}"
+        case ["drive" | "node", "list"]:  # They print the whole status.
+            owner = "godwit status"
+        case [command, *_]:
+            owner = f"godwit {command}"
     for count in range(2, len(steps) + 1):
         path = ".".join(steps[:count]).rstrip("[]")
         if f"{question}: {path}" not in present or count == len(steps):
             parent, _, name = path.rpartition(".")
-            yield name
+            yield f"{name} of {owner}"
             if parent.endswith((".options", ".settings")):
                 yield "--" + name
             return
@@ -50,7 +70,7 @@ def _member(line: str, present: Set[str]) -> Iterator[str]:
 
 def _question(line: str, promised: Set[str], present: Set[str]) -> Iterator[str]:
     """Yields the route, command or option without which the question of @line gets no answer."""
-    words = line.rpartition(": ")[0].removeprefix("json ").rpartition(": ")[2].split()
+    words = _words(line)
     needs = [f"route {' '.join(words)}", f"command godwit {words[0]}", f"command godwit {' '.join(words[:2])}",
              *(f"flag godwit {words[0]} {word}" for word in words)]
     for need in needs:
@@ -71,11 +91,11 @@ def _names(line: str, promised: Set[str], present: Set[str]) -> Iterator[str]:
         case ["route", _, path]:
             yield path
         case ["parameter", method, path, name]:
-            yield name
+            yield f"{name} of {path}"
             if f"route {method} {path}" not in present:
                 yield path
         case ["label", series, label]:
-            yield label
+            yield from (f"{label} of {metric}" for metric in _names(f"series {series}", promised, present))
             if f"series {series}" not in present:
                 yield from _names(f"series {series}", promised, present)
         case ["metric" | "series" | "counter", name, *_]:

@@ -8,7 +8,8 @@ script or a dashboard may rely on:
     json one: status: .catalogue.term number
 
 The running programs are those of released.py. A line of the last release may be gone only if the
-changelog names what it is about, in backticks and in a section of a later version.
+changelog names what it is about, in backticks and in a section of a later version. A parameter,
+a label or a JSON member needs its route, metric or command in the same item.
 """
 from __future__ import annotations
 
