@@ -371,6 +371,6 @@ def test_a_bad_place_is_refused_by_cause(far, make_server, tmp):
     s.cli("catalogue", "follow", PLACE, env=ann)
     await_copy(s)
     assert "catalogue follow" in refusal(s, "remote", "rm", "far")
-    add_remote(s, far, tmp)
+    add_remote(s, far, tmp, "--users", "")
     s.client().create_bucket(Bucket="bkt")
     eventually(lambda: "not among the users" in status(s)["follow"]["trouble"], timeout=60)
