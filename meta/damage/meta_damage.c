@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
+#include "meta/damage/meta_repair.h"
 #include "meta/db/db_damage.h"
 #include "meta/db/meta_vfs.h"
 #include "meta/db/page_file.h"
@@ -71,7 +72,11 @@ static uint32_t scrub_partition(struct meta *one, struct meta_scrub *at)
 uint64_t meta_scrub(struct meta *m, struct meta_scrub *at)
 {
     for (; at->partition < meta_partitions(m); at->partition++, at->pages = 0) {
-        uint32_t count = scrub_partition(meta_partition(m, at->partition), at);
+        struct meta *one = meta_partition(m, at->partition);
+        uint32_t count = scrub_partition(one, at);
+        if (db_watch_found(one->damage, nullptr) != 0) {
+            meta_repair_tick_now(one->repair);
+        }
         if (count > 0) {
             at->pages += count;
             return (uint64_t)count * PAGE_SUM_PAGE;

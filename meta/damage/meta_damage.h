@@ -17,8 +17,7 @@ struct meta;
  * It takes no lock and reads no file. */
 bool meta_damaged(struct meta *m);
 
-/* From now on, a database without checksums is converted in the background, as
- * soon as no server can run a release that does not know them. */
+/* From now on, a database without checksums is converted in the background. */
 void meta_add_checksums(struct meta *m);
 
 /* How far a pass of the scrubber has come. A pass starts with zeros. */
@@ -28,7 +27,8 @@ struct meta_scrub {
     bool has_failed; /* the rest of some partition could not be read */
 };
 /* Reads about the next MiB of the catalogue from the disk, and verifies it.
- * Returns the number of bytes, which is 0 at the end of the pass. */
+ * Returns the number of bytes, which is 0 at the end of the pass. If it finds
+ * damage, the alarm is raised before it returns. */
 uint64_t meta_scrub(struct meta *m, struct meta_scrub *at);
 
 /* Verifies every page of the closed catalogue in @dir, even if it could not be

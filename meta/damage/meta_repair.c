@@ -185,6 +185,32 @@ void meta_repair_tick(struct meta_repair *r)
     }
 }
 
+struct early_tick {
+    struct loop_call call;
+    struct meta_repair *repair;
+    struct latch latch;
+};
+
+static void on_early_tick(struct loop_call *call)
+{
+    struct early_tick *t = LIST_OF(call, struct early_tick, call);
+
+    meta_repair_tick(t->repair);
+    latch_signal(&t->latch);
+}
+
+void meta_repair_tick_now(struct meta_repair *r)
+{
+    struct early_tick t = {.call.fn = on_early_tick, .repair = r};
+
+    if (r->m->store == nullptr) { /* opened only to look, so no loop runs */
+        return;
+    }
+    latch_init(&t.latch);
+    loop_post(r->m->loop, &t.call);
+    meta_await(&t.latch, 1);
+}
+
 int meta_repair_fetch(struct meta_repair *r, const char *path, uint64_t index,
                       struct err *err)
 {

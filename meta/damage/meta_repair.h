@@ -35,6 +35,8 @@ void meta_repair_free(struct meta_repair *r);
 bool meta_repair_start_stalled(struct meta *m, const struct err *why);
 /* Raises and clears the alarm, and gives up the lead if need be. Loop. */
 void meta_repair_tick(struct meta_repair *r);
+/* Has the loop do that at once, and waits for it. Any other thread. */
+void meta_repair_tick_now(struct meta_repair *r);
 /* Returns ERR_IO if nothing may be proposed. Any thread. */
 int meta_repair_admit(struct meta_repair *r, struct err *err);
 /* Returns true if the log may not be cut, because it has entries that the

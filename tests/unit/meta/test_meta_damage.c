@@ -270,6 +270,19 @@ static void what_is_intact_is_served_and_written(void **state)
     site_free(killed);
 }
 
+static void a_scrub_ends_with_its_alarm_raised(void **state)
+{
+    struct site *s = *state;
+
+    fill(s);
+    stop(s);
+    s->m = must_open(s->dir);
+    flip(s->path, (uint64_t)offset_of(s->path, object_of(7).mark) + 50, 1);
+    assert_false(has_alarm("catalogue-damaged"));
+    scrub(s->m);
+    assert_true(has_alarm("catalogue-damaged"));
+}
+
 static void a_damaged_free_page_is_left_behind(void **state)
 {
     struct site *s = *state;
@@ -410,6 +423,7 @@ int main(void)
         TEST(no_damaged_page_gives_a_wrong_answer),
         TEST(a_damaged_header_or_end_is_refused),
         TEST(what_is_intact_is_served_and_written),
+        TEST(a_scrub_ends_with_its_alarm_raised),
         TEST(a_damaged_free_page_is_left_behind),
         TEST(a_flipped_bit_in_the_wal_loses_nothing),
         TEST(a_restart_repairs_a_wal_that_was_damaged_in_use),
