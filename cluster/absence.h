@@ -7,8 +7,8 @@
  * writes; a restart therefore loses less than one step.
  *
  * The record is the byte 1, and for each absent drive its id (u16) and the
- * milliseconds (u64). If more drives are absent than fit, or before all servers
- * have format 14, the times are kept only in memory.
+ * milliseconds (u64). If more drives are absent than fit, the times are kept
+ * only in memory.
  *
  * Threads: the planner's; absence_keep may wait for the catalogue.
  */

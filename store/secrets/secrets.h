@@ -1,10 +1,10 @@
 /* secrets.h: the job "secrets", which encrypts the secrets that an earlier
  * release has stored in plaintext (store/keys/secret.h).
  *
- * Encryption begins once every server with the
- * role gateway or meta has the root key. A server that has been checking
- * signatures without that key is therefore not cut off by an upgrade. The job
- * also raises an alarm on a server whose lack of a key does harm.
+ * Encryption begins once every server with the role gateway or meta has the
+ * root key. A server that has been checking signatures without that key is
+ * therefore not cut off by an upgrade. The job also raises an alarm on a server
+ * whose lack of a key does harm.
  *
  * Threads: any that may block.
  */

@@ -84,8 +84,8 @@ static uint64_t usage_round(void *state)
         rc = tend_limits(u, &err);
     }
     if (rc != 0 && rc != u->logged) {
-        /* The rest passes by itself, or others report it: an
-         * election, a full disk, a bucket that is being deleted. */
+        /* The rest passes by itself, or others report it: an election, a full
+         * disk, a bucket that is being deleted. */
         log_errf(rc == ERR_IO || rc == ERR_CORRUPT ? LOG_WARN : LOG_DEBUG,
                  "usage", "%s", err.text);
     }

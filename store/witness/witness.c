@@ -264,8 +264,8 @@ static void show(struct witness *w)
 
 /* ---- all of it ---- */
 
-/* Until this succeeds, as on a full disk, the drives get
- * no marks and keep their orphans. */
+/* Until this succeeds, as on a full disk, the drives get no marks and keep
+ * their orphans. */
 static void begin_timeline(struct witness *w)
 {
     if (!w->begun) {

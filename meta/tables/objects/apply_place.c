@@ -29,8 +29,5 @@ int apply_walk_set(struct step *s, const struct command_walk_set *c)
     rc = step_run(s,
                   SQL("INSERT OR REPLACE INTO walk VALUES (?1, ?2, ?3, ?4)",
                       U64(bucket), U64(c->kind), BLOB(c->key), BLOB(c->state)));
-    if (rc == 0) {
-        rc = walk_leave_key(s, bucket, &c->key);
-    }
-    return rc;
+    return rc == 0 ? walk_leave_key(s, bucket, &c->key) : rc;
 }
