@@ -67,8 +67,16 @@ static void on_answer(struct net_call *c)
     }
 }
 
-/* The question bypasses the queue, which has written no part of a frame: before
- * the first request of either end, it has held only pings and short replies. */
+/* Bypasses the queue, which has written no part of a frame: before the first
+ * request of either end, it has held only pings and short replies. */
+static void write_now(struct link *l, const struct frame *frame)
+{
+    uint8_t header[FRAME_BYTES];
+
+    frame_encode(frame, header);
+    tls_write(l->tls, header, sizeof header);
+}
+
 static void ask(struct link *l)
 {
     struct flight *f = mem_alloc(sizeof *f);
@@ -77,7 +85,6 @@ static void ask(struct link *l)
                                 .type = l->net->screen.type,
                                 .id = l->lane->next_id++,
                                 .value = ANSWER_MS};
-    uint8_t header[FRAME_BYTES];
 
     l->screening = SCREEN_ASKED;
     l->question.done = on_answer;
@@ -86,8 +93,13 @@ static void ask(struct link *l)
                          .deadline_ms = clock_mono_ms() + ANSWER_MS,
                          .sent = true};
     list_push(&l->flights, &f->node);
-    frame_encode(&frame, header);
-    tls_write(l->tls, header, sizeof header);
+    /* The other end chooses the link's lane by the first service that is used.
+     * Without this empty message, shards would share the thread of Raft. */
+    if (l->peer != nullptr && l->slot >= SLOT_BULK) {
+        write_now(l,
+                  &(struct frame){.kind = FRAME_MESSAGE, .service = NET_SHARD});
+    }
+    write_now(l, &frame);
 }
 
 void screen_take_hello(struct link *l, uint32_t format)

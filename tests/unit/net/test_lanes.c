@@ -51,6 +51,11 @@ static void serve(void *arg, struct net_request *r)
     struct world *w = arg;
     struct seen s = {pthread_self(), r->service, 0, r->body_crc};
 
+    if (!r->wants_reply) { /* the empty message of a screening */
+        net_reply(w->two, r, 0, nullptr, nullptr, 0, nullptr, 0, nullptr,
+                  nullptr);
+        return;
+    }
     memcpy(&s.number, r->head, sizeof s.number);
     pthread_mutex_lock(&w->mutex);
     w->seen[w->count++ % SEEN_MAX] = s;
@@ -64,12 +69,14 @@ static void serve(void *arg, struct net_request *r)
     net_reply(w->two, r, 0, NULL, NULL, 0, r->body, r->body_len, NULL, NULL);
 }
 
-static struct net *open_net(struct world *w, uint32_t server)
+static struct net *open_net(struct world *w, uint32_t server,
+                            struct net_screen screen)
 {
     struct net_options o = {.listen = "127.0.0.1:0",
                             .server = server,
                             .tls = net_world_tls(&w->w, server),
-                            .bulk_threads = THREADS};
+                            .bulk_threads = THREADS,
+                            .screen = screen};
     struct net *n;
 
     assert_int_equal(net_open(&o, &n, NULL), 0);
@@ -84,8 +91,8 @@ static int setup(void **state)
     latch_init(&w->served);
     latch_init(&w->unblock);
     net_world_make(&w->w, 7);
-    w->one = open_net(w, 1);
-    w->two = open_net(w, 2);
+    w->one = open_net(w, 1, (struct net_screen){});
+    w->two = open_net(w, 2, (struct net_screen){});
     for (int s = NET_RAFT; s <= NET_CLUSTER; s++) {
         net_serve(w->two, s, serve, w);
     }
@@ -207,6 +214,25 @@ static void nothing_waits_for_a_busy_bulk_thread(void **state)
     latch_signal(&w->unblock);
     assert_true(latch_wait(&done, 1, PATIENCE_MS));
     latch_close(&done);
+}
+
+/* The second net names no format, so it is asked on the link for shards. It
+ * does not offer the service of the question, and passes by saying so. */
+static void a_screened_link_for_shards_gets_a_bulk_thread(void **state)
+{
+    struct world *w = *state;
+
+    net_close(w->one);
+    w->one = open_net(
+        w, 1,
+        (struct net_screen){
+            .own_format = 1, .oldest_format = 1, .service = NET_SERVICES - 1});
+    net_start(w->one);
+    net_peer(w->one, 2, net_address(w->two));
+    assert_int_equal(ask(w, NET_SHARD, 0), 0);
+    assert_int_equal(ask(w, NET_RAFT, 0), 0);
+    assert_int_equal(w->count, 2);
+    assert_false(pthread_equal(w->seen[0].thread, w->seen[1].thread));
 }
 
 /* The background calls are more than the sockets hold. */
@@ -394,6 +420,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(streams_spread_over_threads_and_keep_their_order),
         TEST(nothing_waits_for_a_busy_bulk_thread),
+        TEST(a_screened_link_for_shards_gets_a_bulk_thread),
         TEST(a_call_overtakes_background_calls),
         TEST(one_answer_opens_all_links_and_removal_ends_them),
         TEST(a_checksum_that_is_passed_on_is_checked),
