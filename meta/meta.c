@@ -105,6 +105,7 @@ static struct meta *meta_new(const struct meta_options *options,
     m->address =
         mem_strdup(options->address != NULL ? options->address : "self");
     m->join = options->join;
+    m->look_only = options->look_only;
     atomic_store(&m->export_clean, options->exports ? 0 : UINT64_MAX);
     m->witnessed = options->witnessed[partition];
     m->trailing_entries = options->trailing_entries != 0
@@ -181,7 +182,9 @@ static void forget_backups(const struct meta *m)
 int meta_open_database(struct meta *m, struct err *err)
 {
     uint64_t era = 0;
-    int rc = meta_db_open(&m->db, m->db_path, META_DB_WRITER, err);
+    int rc =
+        meta_db_open(&m->db, m->db_path,
+                     m->look_only ? META_DB_INSPECTOR : META_DB_WRITER, err);
 
     if (rc == 0) {
         rc = meta_apply_init(&m->apply, &m->db, err);
@@ -265,21 +268,21 @@ void meta_wait_ready(struct meta *m)
     pthread_mutex_unlock(&m->apply_mutex);
 }
 
-static int open_files(struct meta *m, bool look_only, struct err *err)
+static int open_files(struct meta *m, struct err *err)
 {
-    int rc = look_only ? 0 : fs_mkdirs(m->dir, err);
+    int rc = m->look_only ? 0 : fs_mkdirs(m->dir, err);
 
     if (rc == 0) {
         rc = db_files_recover(m->db_path, err);
     }
     /* SQLite would make an empty database, in which nothing is wrong. */
-    if (rc == 0 && look_only && meta_file_bytes(m->db_path) == 0) {
+    if (rc == 0 && m->look_only && meta_file_bytes(m->db_path) == 0) {
         rc = err_set(err, ERR_NOT_FOUND,
                      "%s: the database is missing or empty; run \"godwit "
                      "diagnose\"",
                      m->db_path);
     }
-    if (rc == 0 && !look_only) {
+    if (rc == 0 && !m->look_only) {
         rc = meta_db_create(m->db_path, err);
     }
     if (rc == 0) {
@@ -319,7 +322,7 @@ int meta_open_group(const struct meta_options *options, unsigned partition,
         .make_durable = meta_make_durable};
     struct meta *m = meta_new(options, partition, of);
     struct err why = {{0}};
-    int opened = open_files(m, options->look_only, &why), rc;
+    int opened = open_files(m, &why), rc;
 
     if (opened != 0 && (m->net == NULL || !meta_damaged(m))) {
         rc = refuse_start(m, opened, &why, err);

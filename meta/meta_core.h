@@ -112,6 +112,7 @@ struct meta {
     uint32_t server;
     char *address;
     bool join;
+    bool look_only;
     struct meta_witness witnessed;
     /* meta_era.h; what we say to others, and what the database is of. */
     atomic_uint_least64_t era, db_era;

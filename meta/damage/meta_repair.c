@@ -203,7 +203,7 @@ void meta_repair_tick_now(struct meta_repair *r)
 {
     struct early_tick t = {.call.fn = on_early_tick, .repair = r};
 
-    if (r->m->store == nullptr) { /* opened only to look, so no loop runs */
+    if (r->m->look_only) { /* no loop runs */
         return;
     }
     latch_init(&t.latch);

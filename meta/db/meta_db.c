@@ -122,8 +122,8 @@ int meta_db_rollback(struct meta_db *db, struct err *err)
 }
 
 /* From format @from (0: an empty file) to ours, in the transaction under way.
- */
-static int take_steps(struct meta_db *db, int from, struct err *err)
+ * Programs of a format below @since are shut out. */
+static int take_steps(struct meta_db *db, int from, int since, struct err *err)
 {
     char version[128];
     int rc = 0;
@@ -137,14 +137,15 @@ static int take_steps(struct meta_db *db, int from, struct err *err)
     if (rc == 0) {
         snprintf(version, sizeof version,
                  "PRAGMA application_id = %d; PRAGMA user_version = %d",
-                 APPLICATION_ID, DB_FORMAT_SINCE << 16 | DB_FORMAT);
+                 APPLICATION_ID, since << 16 | DB_FORMAT);
         rc = meta_db_exec(db, version, err);
     }
     return rc == 0 ? meta_db_exec(db, "COMMIT", err) : rc;
 }
 
 /* See that the tables are of our format, or make them so. */
-static int check_format(struct meta_db *db, const char *path, struct err *err)
+static int check_format(struct meta_db *db, const char *path,
+                        enum meta_db_role role, struct err *err)
 {
     int64_t user_version, format, since, id;
     int rc = pragma_number(db, "PRAGMA user_version", &user_version, err);
@@ -163,13 +164,14 @@ static int check_format(struct meta_db *db, const char *path, struct err *err)
                        "%s: format %lld is not known (this program writes %d)",
                        path, (long long)format, DB_FORMAT);
     }
-    if (format > DB_FORMAT ||
-        (format == DB_FORMAT && since >= DB_FORMAT_SINCE)) {
+    const bool raises = role == META_DB_WRITER && since < DB_FORMAT_SINCE;
+    if (format > DB_FORMAT || (format == DB_FORMAT && !raises)) {
         return 0;
     }
     rc = meta_db_exec(db, "BEGIN IMMEDIATE", err);
     if (rc == 0) {
-        rc = take_steps(db, (int)format, err);
+        rc = take_steps(db, (int)format, raises ? DB_FORMAT_SINCE : (int)since,
+                        err);
     }
     /* On failure the connection is closed, which rolls back. */
     return rc == 0 ? 0
@@ -249,6 +251,7 @@ int meta_db_create(const char *path, struct err *err)
 int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
                  struct err *err)
 {
+    const bool writes = role == META_DB_WRITER || role == META_DB_INSPECTOR;
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX |
                 (role == META_DB_WRITER ? SQLITE_OPEN_CREATE : 0);
     char text[400];
@@ -268,7 +271,7 @@ int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
              "PRAGMA temp_store = MEMORY; PRAGMA cache_size = -%d;"
              "PRAGMA trusted_schema = OFF;",
              META_DB_PAGE, WAL_LIMIT_BYTES,
-             role == META_DB_WRITER ? WRITER_CACHE_KIB : READER_CACHE_KIB);
+             writes ? WRITER_CACHE_KIB : READER_CACHE_KIB);
     rc = meta_db_exec(db, text, err);
     if (rc != 0) {
         rc = sqlite3_extended_errcode(db->sqlite) == SQLITE_IOERR_DATA
@@ -276,9 +279,9 @@ int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
                  : err_wrap(err, rc, "%s", path);
         goto err_after_open;
     }
-    if (role == META_DB_WRITER) {
+    if (writes) {
         db->doing = "transaction";
-        rc = check_format(db, path, err);
+        rc = check_format(db, path, role, err);
     } else {
         rc = meta_db_exec(db, "PRAGMA query_only = ON", err);
     }
@@ -291,8 +294,7 @@ int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
     return 0;
 
 err_after_open:
-    if (role == META_DB_WRITER &&
-        sqlite3_extended_errcode(db->sqlite) == SQLITE_IOERR_DATA) {
+    if (writes && sqlite3_extended_errcode(db->sqlite) == SQLITE_IOERR_DATA) {
         rc = ERR_CORRUPT;
     }
     meta_db_close(db);

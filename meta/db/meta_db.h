@@ -110,6 +110,9 @@ struct meta_db {
 
 enum meta_db_role {
     META_DB_WRITER,
+    /* A writer that applies no command. It adds the tables that an older
+     * database lacks, but shuts out no program that could use that before. */
+    META_DB_INSPECTOR,
     META_DB_READER,
     /* A reader beside a writer, which has checked the schema already. It saves
      * memory by preparing only the statements that it uses. */

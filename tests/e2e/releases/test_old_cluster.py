@@ -3,12 +3,16 @@ parity of zeros, and can be recovered from its drives alone.
 
 Method: the archive `cluster` of tests/golden/make_states.py. The files test_release_*_store.py open a
 stopped cluster of every release, but those have neither a mirror nor such parity."""
+import contextlib
+import sqlite3
+
 import pytest
 
 from rig.cluster.mirrored_cluster import options
 from rig.cluster.upgrading import PRESENT_FORMAT
 from rig.releases import states
 from rig.releases.stored import remove_all_but_the_drives
+from rig.storage.damage import databases
 from rig.storage.proofs import proof, zeroed_shards
 from rig.util import eventually, md5
 
@@ -42,6 +46,24 @@ def test_it_opens(s):
     for member in s.members:
         member.wait_ready()
     check_whole_and_mended(s)
+
+
+def oldest_readers(member):
+    """Returns the oldest database format whose programs may open each partition."""
+    def of(path):
+        with contextlib.closing(sqlite3.connect(f"file:{path}?immutable=1", uri=True)) as db:
+            return db.execute("PRAGMA user_version").fetchone()[0] >> 16
+    return [of(path) for path in databases(member.data)]
+
+
+def test_verify_leaves_a_member_to_its_old_release(s):
+    """The present program would refuse to start it while the other servers run."""
+    member = s.members[0]
+    before = oldest_readers(member)
+    assert len(before) == 2 and all(0 < oldest < 17 for oldest in before)
+    done = member.cli("verify", "--data", member.data, "--drives", "4", check=False, text=True)
+    assert "its copy of the catalogue are checked" in done.stdout
+    assert oldest_readers(member) == before
 
 
 def test_it_is_recovered_from_its_drives(s):
