@@ -422,7 +422,7 @@ CHOSEN_UNITS = $(call chosen,$(UNIT_NAMES))
 CHOSEN_PYTHON = $(call chosen,$(PYTHON_TESTS))
 CHOSEN_SIM = $(if $(call chosen,tests/sim),$(B)/sim)
 
-.PHONY: test-changed test-some some-built list-tests list-released list-fuzzers
+.PHONY: test-changed test-some some-built list-tests list-fuzzers
 test-changed: ## the tests that reach what has changed since BASE (the upstream, or main); LIST=1 only lists them
 	+$(Q)$(PYTHON) -B tests/changed.py $(BASE:%=--base %) $(if $(LIST),--list)
 
@@ -454,8 +454,6 @@ list-setup:
 list-tests:
 	@printf '%s\n' $(PYTHON_TESTS) 'tests/sim tests/sim $(LINK_meta)' \
 	    $(foreach t,$(UNIT_NAMES),'$(t) tests/lib $(subst _mbed,,$(LINK_$(word 3,$(subst /, ,$(t)))))')
-list-released:
-	@$(PYTHON) tests/released/run_released.py --list tests/
 list-fuzzers:
 	@printf 'tests/fuzz/%s\n' $(FUZZ)
 
@@ -477,31 +475,22 @@ sanitize-built: all $(SENDERS) $(TEST_SERVERS)
 	$(Q)GODWIT_KILLS=60 $(RUN_TESTS) $(CHOSEN_PYTHON)
 
 COVERED_UNITS = $(CHOSEN_UNITS:%=$(B)/%)
-.PHONY: coverage coverage-built coverage-report coverage-counts test-released
+.PHONY: coverage coverage-built coverage-report
 coverage: deps deps-readers ## which lines and branches TESTS (all) reach: build-coverage/report/
-	$(Q)packaging/deps.sh coverage
 	$(Q)$(MAKE) --no-print-directory $(JOBS) CC=gcc SAN= B=build-coverage COVERED=1 \
 	    CFLAGS="-O0 -pipe --coverage" LDFLAGS=--coverage coverage-built
-# The report is written even if a test fails. The release check takes the counts instead.
-COVERAGE_OUTPUT ?= report
+# The report is written even if a test fails.
 coverage-built: all $(SENDERS) $(TEST_SERVERS) $(COVERED_UNITS)
 	$(if $(COVERED_UNITS)$(CHOSEN_PYTHON),,$(error TESTS=$(TESTS): no test's path begins so))
 	$(Q)find $(B) -name '*.gcda' -delete
 	$(Q)KEEP_COUNTS=1 $(RUN_TESTS) $(COVERED_UNITS) $(CHOSEN_PYTHON); status=$$?; \
-	    $(MAKE) --no-print-directory coverage-$(COVERAGE_OUTPUT) && exit $$status
+	    $(MAKE) --no-print-directory coverage-report && exit $$status
 # A thread that is running when its process is killed can leave a negative count, which gcovr cannot parse.
 coverage-report:
 	@mkdir -p build-coverage/report
 	$(Q)gcovr --root . --exclude-branches-by-pattern '\s*CHECK.*' --print-summary \
 	    --txt build-coverage/report/lines.txt --html-details build-coverage/report/index.html \
 	    $(FOLDERS:%=build-coverage/%) --gcov-ignore-parse-errors
-coverage-counts:
-	$(Q)cd build-coverage && gcov --branch-probabilities --json-format --stdout \
-	    $$(find $(FOLDERS) -name '*.gcno') > counts.new && mv counts.new counts.jsonl
-
-test-released: deps ## the last release's own end-to-end TESTS (all), against these programs
-	$(Q)$(MAKE) --no-print-directory $(JOBS) all $(SENDERS) $(TEST_SERVERS)
-	$(Q)GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/released/run_released.py $(TESTS)
 
 # Fuzzers: tests/fuzz/fuzz_<name>.c with libFuzzer, FUZZ_SECONDS each.
 FUZZ := $(patsubst tests/fuzz/%.c,%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))

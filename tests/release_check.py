@@ -27,7 +27,6 @@ from collections.abc import Iterator
 
 sys.dont_write_bytecode = True
 import changed  # noqa: E402
-import release_coverage  # noqa: E402
 from changed import WITHOUT_RECORDS, git  # noqa: E402
 from fresh.part_names import TAKEN  # noqa: E402
 from release_parts import PARTS, Part  # noqa: E402
@@ -39,7 +38,7 @@ NARROWING = ("MAKE", "MFLAGS", "TESTS", "TEST_SAN", "SAN", "CFLAGS", "SIM_SECOND
 FOLDER = pathlib.Path("tests/release-check")  # `make clean` leaves it alone.
 NOT_RUN, UNFINISHED, FAILED, PASSED = "not run", "did not finish", "failed", "passed"
 BEHIND = "must test the changes since it passed"
-# How tests/run.py, also that of a release, and tests/run_fuzz.sh report one program.
+# How tests/run.py and tests/run_fuzz.sh report one program.
 REPORTS = (re.compile(r"\[ *\d+/\d+\] +\d+ passed +(?:0|(?P<failed>\d+)) failed .* s CPU  (?P<name>[^,\n]+)"),
            re.compile(r"  (?P<name>fuzz_\w+): (?:Done|(?P<failed>FAILED))"))
 
@@ -48,7 +47,7 @@ listed = functools.cache(changed.listed)
 
 def is_clean() -> bool:
     """Is everything committed, apart from the files that the check writes?"""
-    return not git("status", "--porcelain", "--", *WITHOUT_RECORDS, f":!{release_coverage.PAGE}")
+    return not git("status", "--porcelain", "--", *WITHOUT_RECORDS)
 
 
 def has_present_sources(commit: str) -> bool:
@@ -57,7 +56,7 @@ def has_present_sources(commit: str) -> bool:
 
 
 def as_lines(value: object, depth: int = 2) -> str:
-    """JSON with a line for each part, command and source file, so that a commit shows what has changed."""
+    """JSON with a line for each part and command, so that a commit shows what has changed."""
     if not depth or not value or not isinstance(value, (dict, list)):
         return json.dumps(value, separators=(",", ":"))
     if isinstance(value, list):
@@ -95,7 +94,7 @@ class Record:
         self.path = FOLDER / f"{version}.json"
         self.logs = FOLDER / version
         self.head = git("rev-parse", "HEAD")[0]
-        self.data = {"seed": random.randrange(1, 10**6), "attempts": {}, "left": {}, "taken": [], "coverage": {}}
+        self.data = {"seed": random.randrange(1, 10**6), "attempts": {}, "left": {}, "taken": []}
         if self.path.exists():
             try:
                 self.data = json.loads(self.path.read_text())
@@ -117,9 +116,6 @@ class Record:
         if last["result"] == PASSED and part.follows_changes and not has_present_sources(last["commit"]):
             return BEHIND
         return last["result"]
-
-    def has_passed(self, stage: str) -> bool:
-        return all(self.result(part) == PASSED for part in PARTS if part.stage == stage)
 
     def pending(self, part: Part, again: bool) -> list[str]:
         """The part's test programs that have not passed, or that reach a change since they did."""
@@ -178,12 +174,11 @@ class Attempt:
             self.failed.update(tests or filter(self.part.has, listed(self.part.listing)))
         else:
             self.passed.update(tests)
-        if self.part.stage != "coverage":  # Its counts are read only at the end.
-            self.save(UNFINISHED)
+        self.save(UNFINISHED)
 
     def make(self) -> int:
         part = self.part
-        arguments = part.arguments.format(seed=self.record.data["seed"], number=part.number, count=part.count)
+        arguments = part.arguments.format(seed=self.record.data["seed"])
         command = ["make", *arguments.split(), *([f"TESTS={' '.join(self.tests)}"] if self.tests else [])]
         path = self.record.logs / f"{part.name}.log"
         print(f"Running make {arguments}; its output goes to {path}", flush=True)
@@ -204,15 +199,6 @@ class Attempt:
             self.record.data["taken"] = json.loads(TAKEN.read_text())
         return status
 
-    def make_coverage(self) -> int:
-        release_coverage.COUNTS.unlink(missing_ok=True)
-        status = self.make()
-        if status >= 0 and release_coverage.COUNTS.exists():
-            release_coverage.add(self.record.data["coverage"])
-        else:
-            self.passed.clear()
-        return status
-
     def run(self) -> None:
         """The attempt is recorded first, so that even a killed check leaves it unfinished."""
         self.record.attempts(self.part).append(self.entry)
@@ -220,7 +206,7 @@ class Attempt:
             self.save(PASSED)
             return
         self.save(UNFINISHED)
-        status = {"fresh": self.make_fresh, "coverage": self.make_coverage}.get(self.part.stage, self.make)()
+        status = self.make_fresh() if self.part.stage == "fresh" else self.make()
         if status == 0 and not self.left:
             self.save(PASSED)
         else:
@@ -242,8 +228,6 @@ def run_parts(parts: list[Part], again: bool) -> None:
             if again or record.result(part) != PASSED:
                 Attempt(record, part, record.pending(part, again)).run()
                 print(record.describe(part), flush=True)
-                if part.stage == "coverage" and record.has_passed(part.stage):
-                    release_coverage.write_page(record.data["coverage"], record.head, time.strftime("%Y-%m-%d"))
 
 
 def main() -> int:

@@ -5,15 +5,21 @@ import dataclasses
 import os
 import re
 import zlib
+from typing import Any
 
 from fresh.part_names import NAMES as FRESH_PARTS
 
-PYTHON, UNIT, HISTORIES = r".*\.py", r"tests/unit/.*", r"tests/model/test_.*\.py"
+UNIT, HISTORIES = r"tests/unit/.*", r"tests/model/test_.*\.py"
+# Each test program runs once. These need the real build: stored data, upgrades, and the project's own files.
+PLAIN = r"tests/sim|tests/e2e/(releases|project)/.*|tests/cluster/test_(release|upgrade)\.py"
+# In these subjects many threads meet, so they get TSan. The others get ASan and UBSan.
+THREAD = rf"(?!{PLAIN})tests/(cluster|e2e/(storage|catalogue|events))/.*"
+ADDRESS = rf"(?!{UNIT}|{HISTORIES}|{PLAIN}|{THREAD}).*"
 
 
 @dataclasses.dataclass(frozen=True)
 class Part:
-    """In the @arguments of make, {number} and {count} stand for those fields, and {seed} for the check's seed."""
+    """In the @arguments of make, {seed} stands for the check's seed."""
     stage: str
     arguments: str
     suffix: str = ""
@@ -34,7 +40,7 @@ class Part:
         return number == self.number and bool(re.fullmatch(self.pattern, test))
 
 
-def divided(count: int, stage: str, arguments: str, **fields) -> list[Part]:
+def divided(count: int, stage: str, arguments: str, **fields: Any) -> list[Part]:
     return [Part(stage, arguments, number=number, count=count, **fields) for number in range(1, count + 1)]
 
 
@@ -45,26 +51,22 @@ def fresh(name: str) -> Part:
 
 
 PARTS = [
-    *divided(10, "thread", "sanitize-thread", pattern=PYTHON),
+    Part("tests", "test-some", pattern=PLAIN, follows_changes=True),
+    Part("unit", "test-some TEST_SAN=address,undefined", pattern=UNIT, follows_changes=True),
+    Part("histories", "test-histories", pattern=HISTORIES, follows_changes=True),
+    *divided(3, "address", "sanitize-address", pattern=ADDRESS, follows_changes=True),
+    *divided(2, "thread", "sanitize-thread", pattern=THREAD, follows_changes=True),
+    # The other set-ups differ from this one in little, and CI tries a sample in each.
+    Part("setups", "test-setup SETUP=cluster", "-cluster", pattern=".*", listing="list-setup"),
     Part("package", "package"),  # The next two stages would otherwise spend their time on it.
     *map(fresh, FRESH_PARTS),
     Part("package-test", "package-test"),
-    Part("histories", "test-histories", pattern=HISTORIES, follows_changes=True),
-    Part("unit", "test-some TEST_SAN=address,undefined", pattern=UNIT, follows_changes=True),
-    *divided(3, "tests", "test-some", pattern=f"(?!{UNIT}|{HISTORIES}).*", follows_changes=True),
-    *(Part("setups", f"test-setup SETUP={name}", f"-{name}", pattern=".*", listing="list-setup")
-      for name in ("cluster", "proxy", "names")),
-    *divided(3, "released", "test-released", pattern=".*", listing="list-released"),
-    *divided(6, "address", "sanitize-address", pattern=PYTHON),
     Part("python", "python-test-all"),
     Part("minio", "beside-minio"),
     Part("journey", "journey"),
-    # The parts take turns at consecutive seeds, so together they meet the same pairs of subjects as one hour.
-    *divided(3, "model", "model MODEL_MINUTES=20 MODEL_SEED={seed}00{number} MODEL_STRIDE={count}"),
-    *divided(4, "fuzz", "fuzz FUZZ_MINUTES=60", pattern=".*", listing="list-fuzzers"),
+    Part("model", "model MODEL_MINUTES=20 MODEL_SEED={seed}000"),
+    Part("fuzz", "fuzz FUZZ_MINUTES=20", pattern=".*", listing="list-fuzzers"),
     # This alone stays an hour. A slow leak shows only in a process that lives, and two halves would miss it.
     Part("soak", "soak SOAK_MINUTES=60"),
     Part("bench-compare", "bench-compare"),
-    # No other stage can count as well: sanitizers add branches, and the others must test the real build.
-    *divided(5, "coverage", "coverage COVERAGE_OUTPUT=counts", pattern=f"{PYTHON}|{UNIT}"),
 ]

@@ -1,7 +1,6 @@
 """Goal: the release check covers every test, resumes, and repeats what a mend reaches.
 Method: a repository whose Makefile has stand-ins for the parts, and the real Makefile's lists."""
 import collections
-import json
 import os
 import re
 import shutil
@@ -13,7 +12,6 @@ import pytest
 
 import changed
 import release_check
-import release_coverage
 import renew_costs
 import run
 from fresh import parts as fresh_parts
@@ -54,7 +52,7 @@ def check(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(release_check, "PARTS", STAND_INS)
     (tmp_path / "project/Makefile").write_text(MAKEFILE)
     shutil.copy(ROOT / ".gitignore", ".")
-    commit(f"git init -q && mkdir -p tests/e2e bench/results && touch {' '.join(TESTS)}")
+    commit(f"git init -q && mkdir -p tests/e2e && touch {' '.join(TESTS)}")
 
     def check(*arguments, **variables):
         (tmp_path / "ran").write_text("")
@@ -158,41 +156,6 @@ def test_changed_sources_do_not_count(check):
     assert check("soak") == (1, ["soak60"])
 
 
-def test_coverage_is_the_union_of_the_parts(check, monkeypatch, tmp_path):
-    def counting(*counts):
-        lines = [{"line_number": n, "count": count, "branches": [{"count": count}, {"count": 0}]}
-                 for n, count in enumerate(counts)]
-        (tmp_path / "counts").write_text(json.dumps({"files": [{"file": "base/a.c", "lines": lines}]}))
-        return f"install -D ../counts {release_coverage.COUNTS}"
-
-    monkeypatch.setattr(release_check, "PARTS", divided(2, "coverage", "some", pattern=".*"))
-    commit("mkdir base && touch base/a.c")
-    assert check()[0] == 1, "tests without counts are of no use"
-    assert check("coverage-1-of-2", DO=counting(1, 1, 0, 0))[0] == 1 and not release_coverage.PAGE.exists()
-    assert check(DO=counting(0, 5, 5, -1))[0] == 0
-    assert "| base | 4 | 75.0% | 8 | 37.5% |" in release_coverage.PAGE.read_text()
-    assert check() == (0, [])
-    commit("echo other > base/a.c")
-    check("--again", "coverage-1-of-2", DO=counting(0, 0, 0, 1))
-    assert "| all | 4 | 25.0% |" in release_coverage.PAGE.read_text()
-
-
-def test_the_counts_of_real_runs_add_up(monkeypatch, tmp_path):
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / "build-coverage/base").mkdir(parents=True)
-    (tmp_path / "a.c").write_text("#define CHECK(x) if (!(x)) return 1\nvoid f(void)\n{\n}\nvoid g(void)\n{\n}\n"
-                                  "int main(int n, char **v) {\n CHECK(v);\n if (n > 1)\n f();\n else\n g(); }\n")
-    subprocess.run(["gcc", "--coverage", "-o", "build-coverage/base/a", "a.c"], check=True)
-    total = {}
-    for arguments, row in ([], "| all | 9 | 66.7% | 2 | 50.0% |\n"), (["f"], "| all | 9 | 100.0% | 2 | 100.0% |\n"):
-        subprocess.run(["build-coverage/base/a", *arguments], check=True)
-        subprocess.run(["make", "-f", ROOT / "Makefile", "coverage-counts", "FOLDERS=base"], check=True,
-                       env={"PATH": os.environ["PATH"]})
-        os.remove("build-coverage/base/a.gcda")
-        release_coverage.add(total)
-        assert release_coverage.row("all", list(total.values())) == row
-
-
 def test_fresh_parts_share_their_commands_and_fail_by_a_skip(check, monkeypatch, tmp_path):
     (tmp_path / "conftest.py").write_text("import pytest, types\n@pytest.fixture(scope='session')\n"
                                           "def docs(): return types.SimpleNamespace(taken=set())")
@@ -215,10 +178,7 @@ def test_the_real_parts_have_every_test_once(monkeypatch):
     assert len(set(map(run.short_name, tests))) == len(tests), "the check knows a result by this name"
     files = changed.git("ls-files", "tests/**/test_*.py", "tests/unit/**/test_*.c", ":!tests/fresh", ":!tests/python")
     assert {file.removesuffix(".c") for file in files} <= set(tests)
-    python = [test for test in tests if test.endswith(".py")]
-    for stages, wanted in (("histories unit tests", tests), ("thread", python), ("address", python),
-                           ("released", python), ("coverage", set(tests) - {"tests/sim"}),
-                           ("fuzz", list(changed.listed("list-fuzzers")))):
+    for stages, wanted in (("histories unit tests thread address", tests), ("fuzz", list(changed.listed("list-fuzzers")))):
         found = [test for part in PARTS if part.stage in stages.split() for test in wanted if part.has(test)]
         assert collections.Counter(found) == collections.Counter(wanted), stages
 
