@@ -244,24 +244,34 @@ $(B)/console/%.gz: console/%
 
 # Unit tests: tests/unit/<folder>/test_<file>.c tests <folder>/.../<file>.c and
 # links what <folder> may use. Helpers of tests stand in tests/lib.
+# A folder's files share the program `units`, and each file has a link to it (tests/lib/unit_main.h).
+# A file that exports a function replaces it for its whole program, so it gets one of its own.
 UNIT_BIN := $(patsubst %.c,$(B)/%,$(sort $(wildcard tests/unit/*/test_*.c tests/unit/*/*/test_*.c)))
 TESTLIB_OBJ := $(call objs,tests/lib)
+# With sanitizers, optimizing the tests themselves would take longer than running them.
+$(B)/tests/unit/%.o: ALL_CFLAGS += -DUNIT_FILE -include tests/lib/unit_main.h $(if $(SAN),-O0)
+units_of = $(filter $(B)/tests/unit/$(1)/%,$(UNIT_BIN))
+exporting = $(shell nm -APg $(1) | sed -n 's/: .* T .*//p')
+# Tests of meta look for SQL statements, also in files that they do not call.
+unit_needs = $(TESTLIB_OBJ) $(if $(filter meta,$(1)),$(call objs,meta)) $(call link_archives,$(1))
+link_units = $(CC) $(ALL_LDFLAGS) -o $@ $(2) $(call unit_needs,$(1)) $(call link_libs,$(1)) -lcmocka -lcrypto
 
 define unit_rules
-$(filter $(B)/tests/unit/$(1)/%,$(UNIT_BIN)): %: %.o $(TESTLIB_OBJ) $(call link_archives,$(1))
+$(B)/tests/unit/$(1)/units: $(addsuffix .o,$(call units_of,$(1))) $(call unit_needs,$(1))
 	@echo "  LD    $$@"
-	$$(Q)$$(CC) $$(ALL_LDFLAGS) -o $$@ $$(WHOLE) $$^ $(call link_libs,$(1)) -lcmocka -lcrypto
+	$$(Q)$$(call link_units,$(1),$$(call sharing,$$(filter $(B)/tests/unit/%,$$^)))
+$(call units_of,$(1)): %: %.o $(B)/tests/unit/$(1)/units
+	@rm -f $$@
+	$$(Q)$$(if $$(call exporting,$$<),$$(call link_units,$(1),$$<),ln -sr $(B)/tests/unit/$(1)/units $$@)
 endef
+sharing = $(filter-out $(call exporting,$(1)),$(1))
 $(foreach f,$(FOLDERS),$(eval $(call unit_rules,$(f))))
-# These look for SQL statements, also in files that they do not call.
-$(B)/tests/unit/meta/test_meta_sql $(patsubst %,$(B)/tests/unit/meta/apply/test_apply_%,device link replica): \
-    private WHOLE = $(call objs,meta)
 
 MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim base64 hpke seal_key seal_name seal seal_vectors age)
 UNIT_BIN += $(MBED_UNIT)
 .PHONY: mbed-unit-built
 mbed-unit-built: $(MBED_UNIT)
-$(MBED_UNIT): %_mbed: %.o $(B)/tests/lib/temp_dir.o $(B)/libcrypto_mbed.a $(B)/libbase.a
+$(MBED_UNIT): %_mbed: %.o $(B)/tests/lib/unit_main.o $(B)/tests/lib/temp_dir.o $(B)/libcrypto_mbed.a $(B)/libbase.a
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS_crypto_mbed) $(LIBS_base) -lcmocka
 

@@ -37,8 +37,7 @@ static inline void report(void *arg, const char *what)
     print_error("defect: %s\n", what);
 }
 
-/* Opens the one statement of the product that contains @text. For a file that
- * the test does not call, see WHOLE in the Makefile. */
+/* Opens the one statement of the product that contains @text. */
 static inline struct query base_query(struct base *b, const char *text,
                                       const struct sql_value *values)
 {
