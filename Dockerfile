@@ -10,12 +10,14 @@ ARG BASE=docker.io/library/debian:13-slim
 FROM ${BASE} AS build
 WORKDIR /src
 COPY packaging/deps.sh packaging/deps.txt packaging/
-RUN packaging/deps.sh build events image
+RUN packaging/deps.sh compiler build events image
 COPY . .
 # For --version, if the tree has no .git folder.
 ARG GODWIT_COMMIT
 # The programs are stripped, so they need no debugging information.
 ENV CFLAGS=-O2
+# Debian 13's GCC has C23, and spares the image a compiler from elsewhere.
+ENV CC=gcc
 RUN make -s -j"$(nproc)" all events-built \
  && make -s install-godwit install-godwit-events PREFIX=/usr DESTDIR=/out/server \
  && make -s install-godwit-edge PREFIX=/usr DESTDIR=/out/edge \

@@ -1,7 +1,8 @@
 # Godwit. `make help` lists the targets. One Makefile, out of tree in build/.
-# Knobs: CC=clang, SAN=address,undefined (or thread), V=1.
+# It needs GCC 16, and the tests need Python 3.15.
+# Knobs: CC=clang-22, SAN=address,undefined (or thread), V=1.
 
-CC ?= gcc
+CLANG := clang-22
 SAN ?=
 # Python is set up once, and only if it is needed. Scripts find the same one on the PATH.
 PYTHON ?= $(eval PYTHON := $(or $(shell packaging/python.sh),$(error packaging/python.sh failed)))$(PYTHON)
@@ -9,10 +10,15 @@ export PATH := $(CURDIR)/.venv/bin:$(PATH)
 PREFIX ?= /usr/local
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 
-# A build with other knobs stands in a folder of its own.
-ifeq ($(origin CC),default)
+CC_ORIGIN := $(if $(filter default,$(origin CC)),default,named)
+ifeq ($(CC_ORIGIN),default)
 CC := gcc
 endif
+# This is empty, but stops make if the compiler is too old. It is asked once, and only if it is needed.
+stop_if = $(if $(1),$(error $(1)))
+CC_CHECKED = $(eval CC_CHECKED := $$(call stop_if,$$(shell packaging/compiler.sh $(CC_ORIGIN) $(CC))))
+
+# A build with other knobs stands in a folder of its own.
 empty :=
 comma := ,
 VARIANT := $(if $(filter-out gcc,$(CC)),-$(notdir $(CC)))$(if $(SAN),-$(subst $(comma),-,$(SAN)))
@@ -39,10 +45,10 @@ HARDEN = $(eval HARDEN := $(shell packaging/hardening.sh $(CC)) $(FORTIFY))$(HAR
 HARDEN_LINK := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 # gcc's UBSan writes its reports to a file only if it is linked into the program. There,
 # the sanitizers also come before any library that a test preloads. Where there is lld, it
-# links the hundreds of unit tests in a third of the time.
+# links in a third of the time.
 SAN_LINK := -fsanitize=$(SAN) $(if $(findstring clang,$(CC)),,-static-libasan -static-libubsan -static-libtsan) \
     $(if $(shell command -v ld.lld),-fuse-ld=lld)
-ALL_CFLAGS = -std=c23 $(WARN) $(WERROR) $(CFLAGS) -fno-omit-frame-pointer -pthread \
+ALL_CFLAGS = $(CC_CHECKED)-std=c23 $(WARN) $(WERROR) $(CFLAGS) -fno-omit-frame-pointer -pthread \
              $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all,$(HARDEN))
 ALL_LDFLAGS = $(LDFLAGS) -pthread $(if $(SAN),$(SAN_LINK),$(HARDEN_LINK)) \
               $(if $(filter %/covered.o,$^),-Wl$(comma)--wrap=_exit)
@@ -54,12 +60,7 @@ LIBS_meta := -lsqlite3
 LIBS_client := -lcurl -lssl -lcrypto -lexpat -linih
 LIBS_gateway := -lmicrohttpd -lgnutls -lldap -llber -larchive
 LIBS_edge-agent := -lzstd -lz
-# Arch keeps mbedtls 3 beside version 4, in folders that a cross compiler must not use.
-ifneq ($(and $(filter cc gcc clang,$(CC)),$(wildcard /usr/include/mbedtls3)),)
-CPPFLAGS += -isystem /usr/include/mbedtls3
-MBED_PATH := -L/usr/lib/mbedtls3 -Wl,-rpath,/usr/lib/mbedtls3
-endif
-LIBS_crypto_mbed := $(MBED_PATH) -lmbedtls -lmbedx509 -lmbedcrypto
+LIBS_crypto_mbed := -lmbedtls -lmbedx509 -lmbedcrypto
 
 # Who may include whom: tests/layers.sh reads these lines. A unit test of a
 # folder links only what its folder may use.
@@ -122,9 +123,10 @@ $(B)/godwit: $(B)/cli/main.o $(INSTRUMENTS) $(call link_archives,cli)
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
 # The agent's own crypto is mbedtls: neither libcrypto nor any server code.
+CCLD = $(CC)
 $(B)/godwit-edge: $(B)/edge-agent/main.o $(INSTRUMENTS) $(call link_archives,edge-agent)
 	@echo "  LD    $@"
-	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,edge-agent)
+	$(Q)$(CCLD) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,edge-agent)
 
 # The programs that send events to brokers. Each links one broker's library, which
 # the server itself never needs.
@@ -157,6 +159,7 @@ GNU_x86_64 := x86_64-linux-gnu
 GNU_arm64 := aarch64-linux-gnu
 GNU_armhf := arm-linux-gnueabihf
 STATIC := build-static-$(ARCH)
+STATIC_CC = $(CLANG) --target=$(GNU_$(ARCH)) -nostdlibinc -idirafter $(STATIC)/include
 STATIC_SOURCES := musl mbedtls libzstd zlib
 # Nothing in the agent unwinds its stack, and a debugger can follow the frame pointers.
 STATIC_CFLAGS := -O2 -ffunction-sections -fdata-sections \
@@ -170,9 +173,10 @@ $(STATIC)/obj/%.o: ALL_CFLAGS += $(if $(filter $(STATIC_FAST),$<),,-Os)
 .PHONY: edge-static edge-static-test edge-bounds deps-cross
 edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godwit-edge (ARCH=x86_64|arm64|armhf)
 	$(if $(GNU_$(ARCH)),,$(error ARCH=$(ARCH): must be x86_64, arm64 or armhf))
+	$(Q)packaging/deps.sh static
 	$(Q)$(MAKE) --no-print-directory -f packaging/edge/libs.mk \
 	    OUT=$(STATIC) HOST=$(GNU_$(ARCH)) Q=$(Q)
-	$(Q)$(MAKE) --no-print-directory CC=$(STATIC)/bin/musl-gcc SAN= B=$(STATIC)/obj \
+	$(Q)$(MAKE) --no-print-directory CC="$(STATIC_CC)" CCLD=$(STATIC)/bin/musl-gcc SAN= B=$(STATIC)/obj \
 	    CFLAGS="$(STATIC_CFLAGS)" \
 	    LDFLAGS=-Wl,--gc-sections LIBS_crypto_mbed=-lmbedtls OMITTED=base/files/disk.c \
 	    $(STATIC)/obj/godwit-edge
@@ -388,7 +392,7 @@ LONG_UNIT_BIN := $(addprefix $(B)/,$(shell grep '^tests/' tests/long-units.txt))
 QUICK_UNIT_BIN := $(filter-out $(LONG_UNIT_BIN),$(UNIT_BIN))
 
 test: ## install what is missing, build, run the tests of every part
-	$(Q)packaging/deps.sh build unit test
+	$(Q)$(CC_CHECKED)packaging/deps.sh build unit test
 	$(Q)$(MAKE) --no-print-directory $(JOBS) quick-built
 
 test-all: deps deps-readers ## all tests: also sanitizers, a browser, brokers, upgrades and the simulator
@@ -477,9 +481,8 @@ sanitize: ## all tests of the programs under ASan and UBSan, then under TSan; ea
 	echo "sanitize: $${failed:+failed:}$${failed:-no report}"; [ -z "$$failed" ]
 sanitize-address: deps deps-readers ## the Python TESTS (all) under ASan and UBSan
 	$(Q)$(MAKE) --no-print-directory $(JOBS) SAN=address,undefined $(SAN_CFLAGS) sanitize-built
-# The tests take a third less time under the TSan of clang than under that of gcc 12.
 sanitize-thread: deps deps-readers ## the Python TESTS (all) under TSan
-	$(Q)$(MAKE) --no-print-directory $(JOBS) SAN=thread CC=clang CFLAGS="-O1 -g1" sanitize-built
+	$(Q)$(MAKE) --no-print-directory $(JOBS) SAN=thread CC=$(CLANG) CFLAGS="-O1 -g1" sanitize-built
 # With its usual 200 kills, the test of crashes would run so long that it counts as hung.
 sanitize-built: all $(SENDERS) $(TEST_SERVERS)
 	$(Q)GODWIT_KILLS=60 $(RUN_TESTS) $(CHOSEN_PYTHON)
@@ -509,7 +512,7 @@ CHOSEN_FUZZ = $(notdir $(call chosen,$(FUZZ:%=tests/fuzz/%)))
 .PHONY: fuzz
 fuzz: deps ## run each fuzzer in TESTS (all) for FUZZ_SECONDS (60), or for its share of FUZZ_MINUTES
 	$(if $(CHOSEN_FUZZ),,$(error TESTS=$(TESTS): no fuzzer's path begins so))
-	$(Q)$(MAKE) --no-print-directory $(JOBS) CC=clang SAN=address,undefined,fuzzer-no-link B=build-fuzz fuzz-built
+	$(Q)$(MAKE) --no-print-directory $(JOBS) CC=$(CLANG) SAN=address,undefined,fuzzer-no-link B=build-fuzz fuzz-built
 	$(Q)tests/run_fuzz.sh build-fuzz $(FUZZ_SECONDS) $(CHOSEN_FUZZ)
 
 .PHONY: fuzz-built
@@ -535,13 +538,13 @@ fresh-test: package ## run the manual's commands on fresh Debians, with systemd,
 	    $(FRESH_PART:%=-p tests.fresh.parts --part=%) tests/fresh
 
 .PHONY: fresh-test package-events package package-arm64 package-edge package-test
-.PHONY: deps deps-build run bench lint format layers cppcheck install install-completion clean help
-deps: ## install what all tests and lint need (Debian or Ubuntu; root or sudo)
-	$(Q)packaging/deps.sh
+.PHONY: deps deps-build run bench lint format install install-completion clean help
+deps: ## install what all tests and lint need (root or sudo)
+	$(Q)$(CC_CHECKED)packaging/deps.sh
 	$(Q)$(PYTHON) -c ''
 
 deps-build: ## of those only what building needs
-	$(Q)packaging/deps.sh build
+	$(Q)$(CC_CHECKED)packaging/deps.sh build
 
 # Debian has no program that reads Parquet, so these come from PyPI.
 .PHONY: duckdb deps-readers
@@ -714,6 +717,6 @@ clean: ## remove everything built; the Debians of make portable stay
 help: ## list the targets
 	@echo "Godwit $(VERSION). Targets:"
 	@sed -n 's/^\([a-z][a-z0-9_.-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 30
-	@echo "Knobs: CC=gcc|clang  SAN=address,undefined|thread  V=1"
+	@echo "Knobs: CC=clang-22  SAN=address,undefined|thread  V=1"
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

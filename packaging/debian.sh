@@ -4,7 +4,7 @@
 # build-debian/RELEASE, made by debootstrap from where this machine's packages come
 # from, and is kept. `make` builds in build-debian/RELEASE-build there.
 # With FOR=arm64 in the environment both end in -arm64 and are for that processor:
-# Debian's cross compiler makes the programs, and qemu runs the unit tests.
+# the compiler makes its programs, and qemu is there to run them.
 # usage: debian.sh RELEASE COMMAND...; as root
 set -eu
 cd "$(dirname "$0")/.."
@@ -12,13 +12,12 @@ release=$1
 shift
 [ "$release" != own ] || release=$(cut -d. -f1 /etc/debian_version)
 case $release in
-12) suite=bookworm ;;
-13) suite=trixie ;;
+12) suite=bookworm CC="clang-22${FOR:+ --target=aarch64-linux-gnu}" ;;
+13) suite=trixie CC=${FOR:+aarch64-linux-gnu-}gcc ;;
 *) echo "debian.sh: $release: must be 12, 13 or own" >&2 && exit 1 ;;
 esac
 root=build-debian/$release${FOR:+-$FOR}
-export B="build-debian/$release-build${FOR:+-$FOR}"
-[ -z "${FOR:-}" ] || export CC=aarch64-linux-gnu-gcc UNDER=qemu-aarch64-static
+export CC B="build-debian/$release-build${FOR:+-$FOR}"
 umask 022
 
 if [ ! -d "$root" ]; then
@@ -55,5 +54,5 @@ exec unshare --mount sh -euc '
     exec env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS -u TMPDIR LC_ALL=C.UTF-8 \
         PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot "$root" sh -euc "
             cd \"\$0\"
-            packaging/deps.sh build unit ${FOR:+cross}
+            packaging/deps.sh compiler build unit ${FOR:+cross}
             exec \"\$@\"" "$PWD" "$@"' sh "$root" "$@"

@@ -1,85 +1,46 @@
 #!/bin/sh
-# Install what is missing of deps.txt. Quiet when nothing is. Without apt or without
-# root, it names what is missing and fails. It starts and enables no service.
-# usage: deps.sh [KIND ...]; build, events, unit, test and more when none is named
+# Install what is missing of deps.txt. Quiet when nothing is. Without root or sudo, it names
+# what is missing and fails. It starts and enables no service. On a system without Debian's
+# packages it only names them, and the compiler then says what is missing.
+# usage: deps.sh [--list] [KIND ...]; build, events, unit, test and more when none is named
+# --list prints the packages of those kinds, and installs nothing.
 # With FOR=arm64 in the environment libraries are those of that processor.
 # SYSTEM_ROOT is put before the system's files, for the tests of this script.
 set -eu
 list=$(dirname "$0")/deps.txt
 root=${SYSTEM_ROOT:-}
-[ $# -gt 0 ] || set -- build events unit test more
 PATH=$PATH:$root/usr/sbin:$root/sbin
-CPPFLAGS="${CPPFLAGS:-} -I$root/usr/include/mbedtls3" # Arch's place, as in the Makefile
-
-release() {
-    sed -n "s/^$1=//p" "$root/etc/os-release" 2>/dev/null | tr -d '"'
-}
 
 has_program() {
     command -v "$1" >/dev/null 2>&1
 }
 
-is_installed() {
-    dpkg-query -W -f '${db:Status-Status}\n' "$1" 2>/dev/null | grep -q '^installed$'
-}
-
-# usage: is_there PACKAGE SIGN
-# shellcheck disable=SC2086
-is_there() {
-    [ -z "${FOR:-}" ] || set -- "$1" ""
-    case $2 in
-    "") is_installed "$1" ;;
-    *.h) echo "#include <$2>" | ${CC:-gcc} $CPPFLAGS -M -x c - >/dev/null 2>&1 ;;
-    *.pc) pkg-config --exists "${2%.pc}" 2>/dev/null ;;
-    *.py) "${PYTHON:-/usr/bin/python3}" -c "import importlib.util as u
-exit(not u.find_spec('${2%.py}'))" 2>/dev/null ;;
-    gcc) has_program "${CC:-gcc}" ;;
-    *) has_program "$2" ;;
-    esac
-}
-
-# Prints "KIND PACKAGE FEDORA ARCH ALPINE" for each package that is missing.
-find_missing() {
-    codename=$(release VERSION_CODENAME)
-    while read -r kind package sign others; do
+# usage: packages_of [KIND ...]
+packages_of() {
+    [ $# -gt 0 ] || set -- build events unit test more
+    codename=$(sed -n 's/^VERSION_CODENAME=//p' "$root/etc/os-release" 2>/dev/null | tr -d '"')
+    while read -r kind package; do
         case " $* " in *" $kind "*) ;; *) continue ;; esac
         case $package in
         */"$codename") package=${package%/*} ;;
         */*) continue ;;
         esac
         case $package in lib*) package=$package${FOR:+:$FOR} ;; esac
-        is_there "$package" "$sign" || echo "$kind $package $others"
-    done <"$list"
+        echo "$package"
+    done <"$list" | awk '!seen[$0]++'
 }
 
-# Prints one column of $missing in a line.
-column() {
-    echo "$missing" | awk -v n="$1" '$n != "" && !seen[$n]++ { printf " %s", $n }'
+# Prints those of the packages on its input that are not installed, each after a space.
+not_installed() {
+    while read -r package; do
+        dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | grep -qx installed ||
+            printf ' %s' "$package"
+    done
 }
 
-give_up() {
-    {
-        echo "deps.sh: $1. Install what is missing, and try again:"
-        echo "  Debian, Ubuntu: apt-get install$(column 2)"
-        if [ -n "$(column 3)" ]; then
-            echo "  Fedora:         dnf install$(column 3)"
-            echo "  Arch:           pacman -S$(column 4)"
-            echo "  Alpine:         apk add$(column 5)"
-        fi
-    } >&2
+fail() {
+    echo "deps.sh: $1. Install what is missing, and try again: apt-get install$missing" >&2
     exit 1
-}
-
-# Ubuntu, for one, has no awscli and no chromium.
-leave_out_unavailable() {
-    missing=$(echo "$missing" | while read -r kind package others; do
-        if [ "$kind" = more ] &&
-            ! LC_ALL=C apt-cache policy "$package" | grep -q 'Candidate: [0-9]'; then
-            echo "not in this release, so its tests are skipped: $package" >&2
-        else
-            echo "$kind $package $others"
-        fi
-    done)
 }
 
 enabled_services() {
@@ -111,19 +72,25 @@ disable_new_services() {
     done
 }
 
-missing=$(find_missing "$@")
+if [ "${1:-}" = --list ]; then
+    shift
+    packages_of "$@"
+    exit
+fi
+if ! has_program apt-get; then
+    echo "deps.sh: this system has no apt-get, so it must have its own form of: $(packages_of "$@" | tr '\n' ' ')" >&2
+    exit 0
+fi
+missing=$(packages_of "$@" | not_installed)
 [ -n "$missing" ] || exit 0
-has_program apt-get || give_up "this system has no apt-get"
 sudo=
 if [ "$(id -u)" != 0 ]; then
     sudo=sudo
-    { has_program sudo && sudo true; } || give_up "installing needs root or sudo"
+    { has_program sudo && sudo true; } || fail "installing needs root or sudo"
 fi
 $sudo apt-get update -q >/dev/null || echo "deps.sh: using the old lists of packages" >&2
-leave_out_unavailable
-[ -n "$missing" ] || exit 0
-echo "installing:$(column 2)"
+echo "installing:$missing"
 forbid_services
-# shellcheck disable=SC2046
+# shellcheck disable=SC2086
 $sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
-    $(column 2) >/dev/null || give_up "apt-get failed"
+    $missing >/dev/null || fail "apt-get failed"

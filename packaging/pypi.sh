@@ -15,7 +15,6 @@ mkdir -p build/pypi "${folder%/*}"
 exec 9>"$folder.lock"
 flock 9
 if [ ! -e "$folder/version" ]; then
-    packaging/deps.sh pypi
     echo "fetching $1 $2 from PyPI"
     rm -rf "$folder"
     PIP_ROOT_USER_ACTION=ignore "$python" -m pip install --quiet \

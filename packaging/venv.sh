@@ -6,8 +6,8 @@
 set -eu
 cd "$(dirname "$0")/.."
 python=python$(cat .python-version)
-build=$("$python" -VV) || {
-    echo "venv.sh: $python does not run. Install it, and put it on the PATH." >&2
+build=$("$python" -VV 2>/dev/null) || {
+    echo "The tests need $python, but it does not run; see docs/start/INSTALL.md" >&2
     exit 1
 }
 pins=$(cat "$@")

@@ -46,8 +46,9 @@ ALWAYS = ("test_sources.py", "test_manual.py")
 MODEL = ("test_model.py", "test_replay_devices.py", "test_replay_others.py", "test_replay_servers.py", "test_replay_stores.py")
 WHOLE_PRODUCT = (*MODEL, "test_documented.py", "test_cli_json.py")
 # Every test is built or run by these.
-FOUNDATION = ("Makefile", "packaging/hardening.sh", "tests/run.py", "tests/preloaded.py", "tests/pytest.ini",
-              "tests/sanitized.c", ".python-version", "packaging/python.sh", "packaging/venv.sh", "tests/requirements.txt")
+FOUNDATION = ("Makefile", "packaging/compiler.sh", "packaging/hardening.sh", "tests/run.py", "tests/preloaded.py",
+              "tests/pytest.ini", "tests/sanitized.c", ".python-version", "packaging/python.sh", "packaging/venv.sh",
+              "tests/requirements.txt")
 # The programs in these folders have commands of their own, such as `make fresh-test`.
 RUN_SEPARATELY = ("bench/", "tests/faults/", "tests/fresh/", "tests/fuzz/", "tests/interop/", "tests/journey/",
                   "tests/seeded/", "tests/soak/", "python/", "tests/python/")

@@ -189,9 +189,9 @@ try_buildroot() {
 BR2_EXTERNAL_GODWIT_PATH = $top/packaging/buildroot
 GODWIT_EDGE_PKGDIR = $top/packaging/buildroot/package/godwit-edge
 TARGET_DIR = $root
-TARGET_CONFIGURE_OPTS = CC="$top/build-static-$own/bin/musl-gcc" CFLAGS=-O0 \
+TARGET_CONFIGURE_OPTS = CC="clang-22 -nostdlibinc -idirafter $top/build-static-$own/include" CFLAGS=-O0 \
     CPPFLAGS="-D_LARGEFILE_SOURCE -isystem $work/kernel" \
-    LDFLAGS=-static MAKEFLAGS=LIBS_crypto_mbed=-lmbedtls
+    LDFLAGS=-static MAKEFLAGS="LIBS_crypto_mbed=-lmbedtls CCLD=$top/build-static-$own/bin/musl-gcc"
 INSTALL = install
 include \$(BR2_EXTERNAL_GODWIT_PATH)/external.mk
 $tree/done:

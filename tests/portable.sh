@@ -7,9 +7,12 @@ set -eu
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- 12 13 arm64
 
+# The runner stays outside, because those Debians have an older Python.
 build() {
-    packaging/debian.sh "$1" make --no-print-directory -s "-j$(nproc)" all unit
+    packaging/debian.sh "$1" make --no-print-directory -s "-j$(nproc)" all unit-built
     [ $# = 1 ] || packaging/debian.sh "$1" make --no-print-directory -s "$2"
+    UNDER="$PWD/packaging/debian.sh $1 ${FOR:+qemu-aarch64-static}" \
+        make --no-print-directory -s --assume-old=unit-built B="build-debian/$1-build${FOR:+-$FOR}" unit
 }
 
 for name in "$@"; do

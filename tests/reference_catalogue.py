@@ -144,7 +144,7 @@ def printed_rows() -> list[Row]:
         source, compiled, stubs, program = (pathlib.Path(name, file) for file in
                                             ("print.c", "print.o", "stubs.c", "print"))
         source.write_text(PRINTER, encoding="utf-8")
-        run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-Werror=switch", f"-I{ROOT}", "-c", source,
+        run("gcc", "-std=c23", "-D_GNU_SOURCE", "-Werror=switch", f"-I{ROOT}", "-c", source,
             "-o", compiled)
         missing = [symbol for symbol in run("nm", "-uj", compiled).split()
                    if not symbol.startswith("_") and not hasattr(libc, symbol)]

@@ -72,7 +72,7 @@ if [ "$package" = godwit ] && [ "$arch" != "$(dpkg --print-architecture)" ]; the
     [ "$(id -u)" = 0 ] || there="sudo $there"
 fi
 # shellcheck disable=SC2016,SC2086
-shlibs=$(cd "$top" && $there sh -euc 'packaging/deps.sh static
+shlibs=$(cd "$top" && $there sh -euc 'packaging/deps.sh shlibs
     cd "$1" && DEB_HOST_ARCH=$2 dpkg-shlibdeps -O "tree/$3"/*' \
     sh "${root#"$top"/}" "$arch" "$programs" 2>/dev/null |
     sed -n 's/^shlibs:Depends=//p')

@@ -4,7 +4,7 @@
 usage: debian.py 12|13 COMMAND...
 
 Runs COMMAND as an ordinary user on a new system, in a clone of the last commit.
-Each system has git, make, and the user "ada", who may use sudo. It is installed
+Each system has git, make, GCC 16, Python 3.15, and the user "ada", who may use sudo. It is installed
 from the archives that this machine's own packages come from.
 """
 import os
@@ -20,7 +20,8 @@ KEPT = os.path.join(ROOT, "build-debian")
 KEPT_HOURS = 12  # how long later runs may use what is costly to make, but grows stale
 USER, UID = "ada", 1000
 TREE = f"/home/{USER}/godwit"
-PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+TOOLCHAIN = "/opt/godwit"  # as in docs/start/INSTALL.md
+PATH = f"{TOOLCHAIN}/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 AUTHORITIES = "/usr/local/share/ca-certificates"
 
 # Runs a command in the system $1, with the folder $2, if any, mounted at $3. A plain
@@ -123,9 +124,12 @@ def workstation(root: str, tree: str = "", release: str = "12") -> Debian:
     # Behind a proxy or a mirror, pip needs the authorities that this machine has added.
     if os.path.isdir(AUTHORITIES):
         shutil.copytree(AUTHORITIES, root + AUTHORITIES, dirs_exist_ok=True)
-    system.install("git", "make", "sudo")
+    system.install("git", "make", "sudo", "ca-certificates")
+    shutil.copy(shutil.which("micromamba") or sys.exit("These tests need micromamba."), f"{root}/usr/local/bin")
     system.as_root(f"useradd -m -u {UID} -s /bin/bash {USER}; install -d -o {USER} {TREE}")
     system.write(f"/etc/sudoers.d/{USER}", f"{USER} ALL=(ALL) NOPASSWD: ALL\n", 0o440)
+    Debian(root, ROOT).as_root(f"MAMBA_SSL_VERIFY=/etc/ssl/certs/ca-certificates.crt "
+                               f"{TREE}/packaging/toolchain.sh {TOOLCHAIN}")
     return Debian(root, tree)
 
 

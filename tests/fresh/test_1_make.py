@@ -1,5 +1,5 @@
 """Goal: each block of make commands in the manual works on a Debian that has only
-git, make and sudo. Method: an ordinary user runs each block on a new system, in a
+what the README asks for. Method: an ordinary user runs each block on a new system, in a
 folder. The systems share one clone of the last commit, so that it is compiled once.
 The first test empties it; the others continue there, also when they run as separate parts.
 """

@@ -48,7 +48,7 @@ def commit(folder):
 def source(tmp_path):
     folder = tmp_path / "source"
     for name in ("Makefile", ".gitattributes", ".gitignore", "packaging/commit.sh",
-                 "packaging/hardening.sh"):
+                 "packaging/compiler.sh", "packaging/hardening.sh"):
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, folder / name)
     for name in [*MAINS, "base/other"]:

@@ -1,33 +1,28 @@
 """Goal: packaging/deps.sh installs what is missing, or names it, and enables no service.
 
 Method: the script with a list of its own, on the release files of several systems. Its PATH has the
-real compiler and tools, and stand-ins for apt, dpkg, id and sudo.
+real tools, and stand-ins for apt, dpkg, id and sudo.
 """
 import os
 import shutil
 import subprocess
-import sys
 
 import pytest
 
 from rig import ROOT
 
 PACKAGING = ROOT / "packaging"
-TOOLS = "sh dirname sed tr grep awk find install rm mv env gcc pkg-config ln mkdir".split()
-RELEASES = {
-    "bookworm": ('ID=debian\nVERSION_ID="12"\nVERSION_CODENAME=bookworm\n', "12.11"),
-    "trixie": ('ID=debian\nVERSION_ID="13"\nVERSION_CODENAME=trixie\n', "13.1"),
-    "noble": ('ID=ubuntu\nVERSION_ID="24.04"\nVERSION_CODENAME=noble\n', "trixie/sid"),
-    "fedora": ('ID=fedora\nVERSION_ID=42\nVERSION_CODENAME=""\n', None)}
+TOOLS = "sh dirname sed tr grep awk find install rm mv env ln mkdir".split()
+RELEASES = {"bookworm": 'ID=debian\nVERSION_ID="12"\nVERSION_CODENAME=bookworm\n',
+            "trixie": 'ID=debian\nVERSION_ID="13"\nVERSION_CODENAME=trixie\n',
+            "fedora": 'ID=fedora\nVERSION_ID=42\nVERSION_CODENAME=""\n'}
 LIST = """# a comment
-build gcc gcc gcc gcc gcc
-build libc6-dev stdio.h glibc-devel glibc musl-dev
-build libssl-dev openssl.pc openssl-devel openssl openssl-dev
-test python3-pytest pytest.py a b c
-lacking libnone-dev none/none.h none-devel none none-dev
-lacking python3-none none.py python3-none python-none py3-none
+build make
+build libssl-dev
+lacking libnone-dev
+lacking none
+more none
 more old/bookworm
-more snap-only
 more broker
 """
 APT_GET = """[ "$1" = install ] || exit 0
@@ -45,18 +40,15 @@ class System:
         for folder in self.wants, root / "etc/rc2.d", root / "usr/sbin", root / "bin":
             folder.mkdir(parents=True)
         (self.wants / "ssh.service").symlink_to("ssh")
-        (root / "etc/os-release").write_text(RELEASES[release][0])
+        (root / "etc/os-release").write_text(RELEASES[release])
         (root / "deps.txt").write_text(LIST)
         shutil.copy(PACKAGING / "deps.sh", root)
         for tool in TOOLS:
             (root / "bin" / tool).symlink_to(shutil.which(tool, path=os.defpath))
         self.program("id", f"echo {user}")
-        if RELEASES[release][1]:
-            (root / "etc/debian_version").write_text(RELEASES[release][1])
-            self.program("dpkg-query", "exit 1")
+        if release != "fedora":
+            self.program("dpkg-query", "case $4 in make | libssl-dev) echo installed ;; old) echo config-files ;; esac")
             self.program("apt-get", APT_GET)
-            self.program("apt-cache", '[ "$2" = snap-only ] && echo "Candidate: (none)" || '
-                                      'echo "Candidate: 1.0"')
 
     def program(self, name, text):
         (self.root / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
@@ -64,24 +56,23 @@ class System:
 
     def deps(self, *kinds):
         return subprocess.run([self.root / "deps.sh", *kinds], capture_output=True, text=True, env={
-            "PATH": str(self.root / "bin"), "SYSTEM_ROOT": str(self.root), "PYTHON": sys.executable})
+            "PATH": str(self.root / "bin"), "SYSTEM_ROOT": str(self.root)})
 
     def installed(self):
         return (self.root / "installed").read_text().partition("recommends")[2].split()
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_nothing_is_needed_if_all_is_there(tmp_path, release):
-    out = System(tmp_path, release, user="1000").deps("build", "test")
+def test_nothing_is_needed_if_all_is_there(tmp_path):
+    out = System(tmp_path, "bookworm", user="1000").deps("build")
     assert (out.returncode, out.stdout, out.stderr) == (0, "", "")
 
 
-@pytest.mark.parametrize("release, more", [("bookworm", ["old"]), ("trixie", []), ("noble", [])])
+@pytest.mark.parametrize("release, more", [("bookworm", ["old"]), ("trixie", [])])
 def test_what_is_missing_is_installed_without_its_services(tmp_path, release, more):
     system = System(tmp_path, release)
     out = system.deps("build", "lacking", "more")
-    assert out.returncode == 0 and out.stderr.endswith("skipped: snap-only\n")
-    assert system.installed() == ["libnone-dev", "python3-none", *more, "broker"]
+    assert out.returncode == 0
+    assert system.installed() == ["libnone-dev", "none", *more, "broker"]
     assert (tmp_path / "policy").read_text() == "101\n"
     assert not os.listdir(tmp_path / "usr/sbin")
     assert os.listdir(system.wants) == ["ssh.service"]
@@ -89,21 +80,22 @@ def test_what_is_missing_is_installed_without_its_services(tmp_path, release, mo
 
 
 def test_an_ordinary_user_installs_by_sudo(tmp_path):
-    system = System(tmp_path, "noble", user="1000")
+    system = System(tmp_path, "trixie", user="1000")
     system.program("sudo", 'echo "$1" >> "$SYSTEM_ROOT/by-sudo"; [ "$1" = true ] || exec "$@"')
     assert system.deps("lacking").returncode == 0
-    assert system.installed() == ["libnone-dev", "python3-none"]
+    assert system.installed() == ["libnone-dev", "none"]
     assert "env" in (tmp_path / "by-sudo").read_text().split()
 
 
-@pytest.mark.parametrize("release, user, why", [("fedora", "0", "has no apt-get"),
-                                                ("noble", "1000", "needs root or sudo")])
-def test_what_cannot_be_installed_is_named(tmp_path, release, user, why):
-    out = System(tmp_path, release, user).deps("build", "lacking")
-    assert out.returncode == 1 and why in out.stderr
-    assert [line.partition(":")[2].strip() for line in out.stderr.splitlines()[1:]] == [
-        "apt-get install libnone-dev python3-none", "dnf install none-devel python3-none",
-        "pacman -S none python-none", "apk add none-dev py3-none"]
+def test_what_cannot_be_installed_is_named(tmp_path):
+    out = System(tmp_path, "trixie", user="1000").deps("build", "lacking")
+    assert out.returncode == 1 and "needs root or sudo" in out.stderr
+    assert out.stderr.endswith("apt-get install libnone-dev none\n")
+
+
+def test_another_system_is_told_what_it_needs_and_goes_on(tmp_path):
+    out = System(tmp_path, "fedora").deps("build")
+    assert out.returncode == 0 and out.stderr.split(": ")[-1].split() == ["make", "libssl-dev"]
 
 
 def test_a_failed_installation_fails_and_leaves_no_policy(tmp_path):
@@ -113,7 +105,6 @@ def test_a_failed_installation_fails_and_leaves_no_policy(tmp_path):
     assert not os.listdir(tmp_path / "usr/sbin")
 
 
-def test_what_two_commands_need_has_a_name_on_every_system():
-    for line in (PACKAGING / "deps.txt").read_text().splitlines():
-        if line.startswith(("build ", "unit ", "test ")):
-            assert len(line.split()) == 6, line
+def test_a_list_installs_nothing(tmp_path):
+    assert System(tmp_path, "trixie").deps("--list", "build", "more").stdout.split() == ["make", "libssl-dev", "none", "broker"]
+    assert not (tmp_path / "installed").exists()

@@ -1,4 +1,5 @@
 # Builds the agent from this source tree, with Buildroot's mbedtls, zlib and zstd.
+# The toolchain must have C23, so GCC 14.2 or later.
 
 GODWIT_EDGE_SITE = $(BR2_EXTERNAL_GODWIT_PATH)/../..
 GODWIT_EDGE_SITE_METHOD = local
