@@ -29,8 +29,7 @@ FOLDERS := base policy crypto fleet net erasure node object meta cluster client 
 VERSION := 0.9.0
 
 CFLAGS ?= -O2 -g
-# `make lint` makes errors of warnings. Nobody's build fails by those of a newer
-# compiler.
+# CI makes errors of warnings. Nobody else's build fails by those of a newer compiler.
 WERROR ?=
 WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes \
         -Wconversion -Wno-sign-conversion -Wvla -Wimplicit-fallthrough \
@@ -152,7 +151,8 @@ deps-events:
 Q := $(if $(V),,@)
 
 # The agent for devices: one small static file for any kernel of its ARCH, with
-# libraries built for it (packaging/edge/).
+# libraries built for it (packaging/edge/). Debian's GCC builds those and links the file. It may
+# lack C23, so clang compiles Godwit's own sources.
 OWN_ARCH = $(subst amd64,x86_64,$(shell dpkg --print-architecture))
 ARCH ?= $(OWN_ARCH)
 GNU_x86_64 := x86_64-linux-gnu
@@ -294,7 +294,7 @@ PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS) $(MODEL_TESTS)
 TEST_SERVERS := $(B)/tests/godwit-next $(B)/tests/godwit-older $(B)/tests/godwit-advancing
 .PHONY: unit unit-built test-servers portable e2e cluster sim
 test-servers: $(TEST_SERVERS)
-.PHONY: test test-all test-rest units tools quick-unit-built quick-built rest-built all-built
+.PHONY: test test-all test-turns units tools quick-built all-built
 unit: unit-built ## unit tests only
 	$(Q)$(RUN_TESTS) $(UNIT_BIN)
 
@@ -399,31 +399,26 @@ test-all: deps deps-readers ## all tests: also sanitizers, a browser, brokers, u
 	$(Q)$(MAKE) --no-print-directory $(JOBS) TEST_SAN=$(or $(SAN),address$(comma)undefined) \
 	    all-built
 
-# What CI runs after `make test`.
-test-rest: deps deps-readers
-	$(Q)$(MAKE) --no-print-directory $(JOBS) rest-built
-
 # With TEST_SAN, the unit tests and the programs that the quick tests start run under
 # those sanitizers, in a build of their own.
 TEST_SAN ?= $(SAN)
 TEST_B = $(if $(filter-out $(SAN),$(TEST_SAN)),build-$(subst $(comma),-,$(TEST_SAN)),$(B))
-SAN_CFLAGS := CFLAGS="-Og -g1" WERROR=
+SAN_CFLAGS := CFLAGS="-Og -g1"
 UNIT_TESTS = $(UNIT_BIN:$(B)/%=$(TEST_B)/%)
-UNITS_GOAL := unit-built
-quick-built: UNITS_GOAL := quick-unit-built
-quick-unit-built: $(QUICK_UNIT_BIN)
 units:
 	$(Q)$(MAKE) --no-print-directory SAN=$(TEST_SAN) B=$(TEST_B) $(if $(TEST_SAN),$(SAN_CFLAGS)) \
-	    all test-servers $(UNITS_GOAL)
+	    all test-servers unit-built
 tools: all $(SENDERS) $(B)/sim $(TEST_SERVERS)
 
 # Sweeps take a sample (tests/lib/sweep.h), and tests that are marked slow are left out.
 quick-built: units
 	$(Q)GODWIT_SAMPLE=1 PYTEST_ADDOPTS="-m 'not slow' $$PYTEST_ADDOPTS" \
 	    $(call run_tests,$(TEST_B)) $(QUICK_UNIT_BIN:$(B)/%=$(TEST_B)/%) $(QUICK_TESTS)
-rest-built: tools $(LONG_UNIT_BIN)
-	$(Q)GODWIT_SAMPLE=1 $(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim $(LONG_UNIT_BIN) \
-	    $(filter-out $(QUICK_TESTS) $(SLOW_TESTS),$(PYTHON_TESTS))
+# What CI runs after `make test`, until DEADLINE (seconds since 1970).
+test-turns: tools units deps-readers
+	$(Q)GODWIT=$(CURDIR)/$(B)/godwit GODWIT_SAMPLE=1 $(PYTHON) tests/turns.py --deadline $(DEADLINE) \
+	    --sim-seconds $(SIM_SECONDS) $(B)/sim $(LONG_UNIT_BIN:$(B)/%=$(TEST_B)/%) \
+	    $(filter-out $(QUICK_TESTS) $(SLOW_TESTS),$(PYTHON_TESTS)) --if-changed $(SLOW_TESTS)
 all-built: tools
 	$(Q)$(MAKE) --no-print-directory units
 	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim $(UNIT_TESTS) $(PYTHON_TESTS)
@@ -451,16 +446,15 @@ SETUPS := cluster proxy names
 SETUP_TESTS := $(filter $(addprefix tests/e2e/,s3/% access/% cli/% console/% test_06_auth.py),$(E2E_TESTS))
 SETUP_SAMPLE := $(addprefix tests/e2e/,s3/test_buckets.py access/test_iam_roles.py cli/test_daily_options.py \
     console/test_console_api.py)
-.PHONY: test-setup test-setup-samples list-setup
+.PHONY: test-setup test-setup-sample list-setup
 test-setup: deps deps-readers ## the TESTS (all) of S3, access, commands and console in one SETUP: cluster, proxy or names
 	$(if $(filter $(SETUPS),$(SETUP)),,$(error SETUP=$(SETUP): it must be one of $(SETUPS)))
 	$(Q)$(MAKE) --no-print-directory $(JOBS) tools
 	$(Q)$(RUN_TESTS) $(call chosen,$(SETUP_TESTS))
 # What CI runs of them.
-test-setup-samples: all
-	$(Q)failed=0; for name in $(SETUPS); do \
-	    echo "In the set-up $$name:"; SETUP=$$name $(RUN_TESTS) $(SETUP_SAMPLE) || failed=1; \
-	done; exit $$failed
+test-setup-sample: all
+	$(if $(filter $(SETUPS),$(SETUP)),,$(error SETUP=$(SETUP): it must be one of $(SETUPS)))
+	$(Q)$(RUN_TESTS) $(SETUP_SAMPLE)
 list-setup:
 	@printf '%s\n' $(SETUP_TESTS)
 
@@ -568,7 +562,8 @@ PACKAGE_TESTS := $(sort $(wildcard tests/python/test_*.py))
 IN_VENV = venv=$$(packaging/venv.sh tests/requirements.txt tests/python/requirements.txt) &&
 RUN_PACKAGE_TESTS = $(IN_VENV) GODWIT=$(CURDIR)/$(B)/godwit "$$venv/bin/python" tests/run.py $(PACKAGE_TESTS)
 .PHONY: python-lint python-test python-test-all
-python-lint: ## check the types of the Python package in python/
+python-lint: ## check the types of the Python package in python/, and of the tools
+	$(Q)$(IN_VENV) "$$venv/bin/mypy" --config-file tests/mypy.ini --cache-dir "$$venv/mypy-tools"
 	$(Q)$(IN_VENV) cd python && for system in linux win32; do \
 	    "$$venv/bin/mypy" --platform $$system --cache-dir "$$venv/mypy-$$system" || exit; done
 python-test: all ## test the Python package; fetches its dependencies from PyPI
@@ -626,34 +621,20 @@ release-check: ## run and record the STAGES (all) that have not passed yet, in p
 
 C_FILES := $(foreach f,$(FOLDERS) tests bench,$(wildcard $(f)/*.[ch] $(f)/*/*.[ch] $(f)/*/*/*.[ch])) \
     $(wildcard tests/unit/*/*/*.[ch])
-# Warnings come when a file is compiled, so this has a folder of its own. Where
-# nothing was built yet, LINT_BUILD=build saves compiling all of it twice. The
-# unit tests are not optimized, which would take three times as long.
-LINT_BUILD ?= build-lint
-# cppcheck keeps its findings here, and reads again only the files that have changed.
-CPPCHECK_CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/godwit/cppcheck
+# This compiles only what no other target does, such as the fuzzers, and the compiler's warnings are its lint.
+OTHER_OBJ := $(patsubst %.c,$(B)/%.o,$(filter-out bench/edge/% tests/unit/% tests/lib/%,$(filter %.c,$(C_FILES))))
 .PHONY: lint-objects lint-sources
-lint: deps ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.sh
-	$(Q)$(MAKE) --no-print-directory lint-objects
+lint: deps ## C: warnings, clang-format, clang-tidy, layers; the rest: tests/lint.sh
+	$(Q)$(MAKE) --no-print-directory $(JOBS) -s WERROR=-Werror lint-objects
 	$(Q)$(MAKE) --no-print-directory lint-sources
-lint-objects:
-	$(Q)$(MAKE) --no-print-directory $(JOBS) -s WERROR=-Werror B=$(LINT_BUILD) \
-	    $(patsubst %.c,$(LINT_BUILD)/%.o,$(filter-out bench/edge/% tests/unit/%,$(filter %.c,$(C_FILES))))
-	$(Q)tests/calls.py $(LINT_BUILD)
-# This half touches no folder that a test uses, so it can run beside the tests.
+lint-objects: $(OTHER_OBJ)
+	$(Q)$(PYTHON) tests/calls.py $(B)
+# This half builds nothing, so it can run beside the tests.
 lint-sources:
-	$(Q)$(MAKE) --no-print-directory $(JOBS) -s WERROR=-Werror B=build-lint-unit CFLAGS=-O0 \
-	    $(patsubst %.c,build-lint-unit/%.o,$(filter tests/unit/%.c,$(C_FILES)))
 	$(Q)tests/lint.sh
-	$(Q)clang-format --dry-run -Werror $(C_FILES)
 	$(Q)tests/layers.sh
 	$(Q)tests/rooms.py base crypto erasure net node object meta cluster store edge-agent gateway cli
-	@mkdir -p $(CPPCHECK_CACHE)
-	$(Q)cppcheck --quiet --std=c11 --enable=warning,performance,portability \
-	    --cppcheck-build-dir=$(CPPCHECK_CACHE) \
-	    --inline-suppr --error-exitcode=1 --suppress=missingIncludeSystem \
-	    --suppress=unknownMacro --suppress=varFuncNullUB -I. -D_GNU_SOURCE -DCPPCHECK \
-	    -DGODWIT_VERSION='""' -DGODWIT_COMMIT='""' -j2 $(FOLDERS)
+	$(Q)tests/lint_c.sh check -std=c23 $(CPPFLAGS) -DGODWIT_COMMIT='""' -DSANITIZER_REPORTS='""'
 
 # The commands are those that make itself would run.
 compile_commands.json: FORCE $(B)/commit ## how each C file is compiled, for clangd and other tools
@@ -661,8 +642,8 @@ compile_commands.json: FORCE $(B)/commit ## how each C file is compiled, for cla
 	    $(patsubst %.c,$(B)/%.o,$(filter %.c,$(C_FILES))) | packaging/compile_commands.py > $(B)/$@
 	$(Q)mv $(B)/$@ $@
 
-format: ## reformat all C files
-	$(Q)clang-format -i $(C_FILES)
+format: ## format the lines of C that have changed
+	$(Q)tests/lint_c.sh format
 
 install: install-godwit install-godwit-edge ## install to PREFIX (/usr/local)
 install-%: $(B)/%

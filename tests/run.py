@@ -45,6 +45,7 @@ import tempfile
 import threading
 import time
 import xml.etree.ElementTree as tree
+from collections.abc import Callable
 from typing import NamedTuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -312,22 +313,24 @@ def summary(results: list[Result], seconds: float) -> bool:
     return failed == 0
 
 
-def main() -> int:
-    arguments = sys.argv[1:]
-    pytest_arguments: list[str] = []
-    if "--" in arguments:
-        at = arguments.index("--")
-        arguments, pytest_arguments = arguments[:at], arguments[at + 1:]
-    parser = argparse.ArgumentParser(description=__doc__)
+def common_options(description: str | None) -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--jobs", type=int, default=os.environ.get("TEST_JOBS") or 3 * (os.cpu_count() or 1))
     parser.add_argument("--sim-seconds", type=int, default=60)
     parser.add_argument("--hung-seconds", type=float, default=HUNG_SECONDS)
     parser.add_argument("tests", nargs="+")
-    options = parser.parse_args(arguments)
+    return parser
+
+
+def run_queue(queue: list[str], options: argparse.Namespace, pytest_arguments: list[str],
+              may_start: Callable[[str], bool] = lambda path: True) -> list[Result]:
+    """Starts the programs in their order. It passes over one that @may_start refuses when its turn has come."""
     os.environ.setdefault("GODWIT", os.path.join(HERE, "../build/godwit"))
     os.environ["GODWIT"] = os.path.abspath(os.environ["GODWIT"])
 
-    def run(path: str) -> Result:
+    def run(path: str) -> Result | None:
+        if not may_start(path):
+            return None
         if os.path.basename(path) == "sim":
             return run_simulator(path, options.sim_seconds,
                                  options.hung_seconds)
@@ -345,22 +348,32 @@ def main() -> int:
     if sanitizers.built_into(os.environ["GODWIT"]):
         sanitizers.make_folder(kept)
     remove_orphans()
+    results = []
+    with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
+        for done in concurrent.futures.as_completed([pool.submit(run, path) for path in queue]):
+            if result := done.result():
+                results.append(result)
+                show(result, len(results), len(queue))
+    if strays := sanitizers.collect(kept, kept, "unknown"):
+        results.append(count_reports(Result("processes with an environment of their own"), strays))
+        show(results[-1], len(queue), len(queue))
+    return results
+
+
+def main() -> int:
+    arguments = sys.argv[1:]
+    pytest_arguments: list[str] = []
+    if "--" in arguments:
+        at = arguments.index("--")
+        arguments, pytest_arguments = arguments[:at], arguments[at + 1:]
+    options = common_options(__doc__).parse_args(arguments)
     costs = read_costs()
     tests = options.tests
     if "BELOW" in os.environ:
         below = float(os.environ["BELOW"])
         tests = [path for path in tests if cost(path, costs) < below]
     started = time.monotonic()
-    results = []
-    with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        queue = sorted(tests, key=lambda path: -cost(path, costs))
-        for done in concurrent.futures.as_completed(
-                [pool.submit(run, path) for path in queue]):
-            results.append(done.result())
-            show(results[-1], len(results), len(queue))
-    if strays := sanitizers.collect(kept, kept, "unknown"):
-        results.append(count_reports(Result("processes with an environment of their own"), strays))
-        show(results[-1], len(queue), len(queue))
+    results = run_queue(sorted(tests, key=lambda path: -cost(path, costs)), options, pytest_arguments)
     return 0 if summary(results, time.monotonic() - started) else 1
 
 
