@@ -41,6 +41,8 @@ $(OUT)/bin/musl-gcc: $(SRC)/musl/debian/changelog packaging/edge/libs.mk packagi
 	$(Q)sed -i -e 's|/Scrt1\.o|/rcrt1.o|' \
 	    -e 's|^-dynamic-linker [^ ]*|-static -pie --no-dynamic-linker -z text|' \
 	    $(OUT)/lib/musl-gcc.specs
+	@# In C23 this line of musl 1.2.3 contradicts the one in libgen.h.
+	$(Q)sed -i '/^char \*basename();/d' $(OUT)/include/string.h
 	@touch $@
 
 # The headers go where that compiler looks, with our configuration among them.
