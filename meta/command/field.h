@@ -126,12 +126,7 @@ struct field {
 
 #define FIELD_ITEM_MAX 64 /* bytes of an item's struct */
 
-/* Defines command_NAME_fields, which describes struct command_NAME.
- * cppcheck would take seconds to expand the lists again for each file, and only
- * the compiler can check them. */
-#ifdef CPPCHECK
-#define FIELD_LIST(name, ...)
-#else
+/* Defines command_NAME_fields, which describes struct command_NAME. */
 #define FIELD_LIST(name, ...)                                       \
     static inline const struct field *command_##name##_fields(void) \
     {                                                               \
@@ -139,7 +134,6 @@ struct field {
         static const struct field list[] = {__VA_ARGS__, {0}};      \
         return list;                                                \
     }
-#endif
 
 /* clang-format off */
 #define FIELD_OF(is, m, ...) \
