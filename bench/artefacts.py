@@ -1,6 +1,4 @@
 """Finds measurements that show a wait, and not what a store can do. These are pure functions."""
-from __future__ import annotations
-
 import statistics
 from collections.abc import Mapping, Sequence
 

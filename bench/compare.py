@@ -11,8 +11,6 @@ usage: make bench-compare [VARIABLE=VALUE ...]
 Each measurement has a new store to itself, so that neither program pays for the other's
 background work. The exit status is 1 if a load is slower or could not be measured.
 """
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import math

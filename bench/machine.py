@@ -1,6 +1,4 @@
 """What the whole machine does during a measurement: its processors, and the disk of a folder."""
-from __future__ import annotations
-
 import os
 import pathlib
 import time

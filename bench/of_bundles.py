@@ -1,7 +1,5 @@
 """PUTs of small objects with the default --bundle and without, taking turns: on
 one server, and on three, where objects of 4 KiB share chunks, too."""
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from typing import Any

@@ -1,6 +1,4 @@
 """What limits large objects: the disk on the way in, copying on the way out."""
-from __future__ import annotations
-
 import json
 import mmap
 import os

@@ -5,8 +5,6 @@ usage: GODWIT=build/godwit bench/of_check.py [OBJECTS ...]
 One server with six drives gets objects of 4200 bytes until it has each number of
 OBJECTS, and is then restarted three times. Writes markdown.
 """
-from __future__ import annotations
-
 import glob
 import json
 import os

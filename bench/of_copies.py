@@ -1,8 +1,6 @@
 """A link that catches up, and a migration from MinIO, each beside `rclone sync` between the
 same two stores. BENCH_OBJECTS is the number of small objects, and BENCH_LARGE_MIB the size of
 all large ones together."""
-from __future__ import annotations
-
 import contextlib
 import os
 import statistics

@@ -1,7 +1,5 @@
 """How many cores a server can use: 1, 2 and 4 processes load it, and each
 thread's share of its processor time says which one is full first."""
-from __future__ import annotations
-
 import statistics
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """What an erasure costs a store with 1 GiB of large objects and 30,000 small ones,
 and how much space the small ones take after most of them were deleted."""
-from __future__ import annotations
-
 import random
 import time
 from typing import Any

@@ -1,7 +1,5 @@
 """One of three servers fails in each of eight ways, under load. How long does a client of a
 sound server go without a success? MinIO is measured beside Godwit where it is installed."""
-from __future__ import annotations
-
 import contextlib
 import http.client
 import itertools

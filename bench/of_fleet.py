@@ -1,7 +1,5 @@
 """A fleet against three servers: what its readings and connections cost, and what
 other clients feel when it returns after an outage. bench_fleet.c plays the devices."""
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -6,8 +6,6 @@ users, N/10 groups and N service accounts. Each figure is the processor time of 
 for a command, of the command too. The IAM listings fetch all their pages of 100. Ten times the
 items should cost about ten times as much.
 """
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -5,8 +5,6 @@ same time: one that is hardened, and two that are not. The figure is the hardene
 time for a request, divided by the mean of the other two. Those two, compared with each other, show
 the noise. Each round starts new servers, because a process keeps its luck with addresses and cores.
 """
-from __future__ import annotations
-
 import os
 import statistics
 import subprocess

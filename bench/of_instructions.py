@@ -5,8 +5,6 @@ usage: GODWIT=build/godwit bench/of_instructions.py [OTHER PROGRAM ...]
 Each program serves GETs like `get-small` of compare.py under callgrind. Unlike a rate, these counts
 hardly depend on what else the machine does. Writes markdown.
 """
-from __future__ import annotations
-
 import pathlib
 import re
 import subprocess

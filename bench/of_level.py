@@ -1,6 +1,4 @@
 """The highest rate of small PUTs at which a bucket with a short lifetime stays level in size."""
-from __future__ import annotations
-
 import contextlib
 import json
 import statistics

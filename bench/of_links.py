@@ -1,7 +1,5 @@
 """What replication costs the clients, and how fast a link catches up: two servers
 on this machine, a bucket with a link and one without, taking turns."""
-from __future__ import annotations
-
 import contextlib
 import json
 import os

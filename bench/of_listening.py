@@ -1,7 +1,5 @@
 """Devices that keep recordings and listen for requests: how soon one delivers, what
 its listening costs on the link, and what a fleet of them costs the servers."""
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -7,8 +7,6 @@ BEFORE is a build without the mirror. The servers take turns, each with a new st
 figure is the median of the rounds' ratios. With FOLDER, the drives are there, and both
 `wait` and `follow` are measured. Writes markdown.
 """
-from __future__ import annotations
-
 import os
 import pathlib
 import shutil

@@ -1,8 +1,6 @@
 """How fast a move takes the names of an old store, and how much later an object
 arrives while its bytes are still there. The old store is MinIO if it is on PATH,
 and otherwise a second Godwit."""
-from __future__ import annotations
-
 import contextlib
 import json
 import os

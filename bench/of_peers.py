@@ -1,6 +1,4 @@
 """Godwit beside other object stores: the same load on the same disk, by turns."""
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import os

@@ -1,8 +1,6 @@
 """Three servers on wires with a delay, with TLS to clients and between them: operations,
 processor time and disk writes by thread, and bytes on the network for each byte stored;
 MinIO beside Godwit where it is."""
-from __future__ import annotations
-
 import os
 import shutil
 import statistics

@@ -1,6 +1,4 @@
 """What TLS costs Godwit and MinIO in processor time, with one client at a time."""
-from __future__ import annotations
-
 import os
 import statistics
 import subprocess

@@ -1,6 +1,4 @@
 """What a pass of the job prover costs in processor time and network bytes, on one server and on three."""
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Iterator

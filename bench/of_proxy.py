@@ -6,8 +6,6 @@ The store, the proxy and the client share the machine, and use plain HTTP. curl 
 asks for the rest of the video from some byte, as players do, reads one frame of 150 KiB and hangs up. ffmpeg
 makes several such requests, because it also reads the video's start and its index.
 """
-from __future__ import annotations
-
 import os
 import pathlib
 import subprocess

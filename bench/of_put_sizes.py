@@ -1,6 +1,4 @@
 """PUTs of pictures and video segments beside those of large objects, and what the disk gets of each."""
-from __future__ import annotations
-
 import contextlib
 import os
 import pathlib

@@ -4,8 +4,6 @@ The store and the reader share the machine, and use plain HTTP. The two commands
 reads. A round is a whole process, so it includes Python's start and imports. Memory is that process's
 largest resident size. For the range, a new process opens the object and reads 1,000 bytes across a chunk's end.
 """
-from __future__ import annotations
-
 import filecmp
 import os
 import pathlib

@@ -5,8 +5,6 @@ here and not by agents, with one segment for each device and seven links of its 
 for each object. Both clients use TLS, and their own processor time is compared. For the
 memory, the same hours are read from ten times as many devices.
 """
-from __future__ import annotations
-
 import hashlib
 import io
 import json

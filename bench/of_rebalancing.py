@@ -1,7 +1,5 @@
 """How long a cluster takes to grow and to shrink when the servers' links are the bottleneck, against
 the time that the busiest link needs for its own shards."""
-from __future__ import annotations
-
 import collections
 import contextlib
 import os

@@ -5,8 +5,6 @@ usage: GODWIT=build/godwit bench/of_sizing.py [OBJECTS]
 For each kind of object, a new server with six drives and 4+2 gets that many, and is
 restarted. The figures are the differences to the empty server. Writes markdown.
 """
-from __future__ import annotations
-
 import os
 import pathlib
 import re

@@ -3,8 +3,6 @@
 Each program fills a bucket of its own, because rclone compares a time that it keeps in
 each object's metadata. Then they take turns. BENCH_FILES is the number of files.
 """
-from __future__ import annotations
-
 import os
 import pathlib
 import resource

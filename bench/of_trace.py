@@ -4,8 +4,6 @@ usage: GODWIT=build/godwit bench/of_trace.py [PROGRAM WITHOUT TRACING]
 
 One server runs under callgrind, and answers GETs of 1 KiB on one connection. Writes markdown.
 """
-from __future__ import annotations
-
 import contextlib
 import os
 import re

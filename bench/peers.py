@@ -1,8 +1,6 @@
 """Object stores to measure Godwit beside. Each runs on loopback, on free ports,
 over a folder of its own, and ends with its stop(). Given a Certificate, it speaks
 only HTTPS."""
-from __future__ import annotations
-
 import contextlib
 import glob
 import json

@@ -6,8 +6,6 @@ usage: calls.py BUILD
 layers.sh reads the includes, but a header of an allowed folder may declare what a
 forbidden one defines. So this reads the compiled files in BUILD.
 """
-from __future__ import annotations
-
 import os
 import re
 import subprocess

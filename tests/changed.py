@@ -11,8 +11,6 @@ The choice is computed from the sources each time:
 - Any other file reaches the tests that import it or name it, directly or through their rigs.
 - A file that no rule explains reaches every test.
 """
-from __future__ import annotations
-
 import argparse
 import collections
 import functools

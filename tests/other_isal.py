@@ -9,8 +9,6 @@ counts only if the loader reports that each function of isa-l came from the inte
 
 The last line is "N passed, N failed". With COUNTS=FILE the two numbers are appended there too.
 """
-from __future__ import annotations
-
 import concurrent.futures
 import os
 import pathlib

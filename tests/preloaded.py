@@ -3,8 +3,6 @@
 Loading them takes a second, and run.py starts two hundred files of Python tests. Each file
 still has a process of its own. It is forked by a launcher, which runs one at a time.
 """
-from __future__ import annotations
-
 import gc
 import importlib
 import json

@@ -6,8 +6,6 @@ usage: tests/reference.py [BUILD]
 Run it after you change an option, a help text, a metric, a condition key, a limit, a feature's level, or
 a command or table of the catalogue, and after you add a round of trials or a review.
 """
-from __future__ import annotations
-
 import glob
 import json
 import os

@@ -5,8 +5,6 @@ A small C program includes the tables that the server is built from, and prints 
 compiler works out each limit, and SQLite, which runs the schema's steps, says what they create.
 Whatever this module does not understand raises an error.
 """
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import json

@@ -1,6 +1,4 @@
 """Reads the table of features in base/feature.h, and writes the table of levels in MATURITY.md from it."""
-from __future__ import annotations
-
 import dataclasses
 import glob
 import os

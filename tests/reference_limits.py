@@ -1,6 +1,4 @@
 """The manual's table of fixed limits, whose values come from the C source."""
-from __future__ import annotations
-
 import pathlib
 import re
 

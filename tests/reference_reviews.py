@@ -8,8 +8,6 @@ RESULT is "holds", or "same fault" if another line counts its cause. Or it begin
 "fault C:", names the function that causes the fault, and ends with "; mended", "; documented" or "; left".
 Lines that begin with "#" give the causes that the faults share.
 """
-from __future__ import annotations
-
 import dataclasses
 import pathlib
 import re

@@ -7,8 +7,6 @@ A round is a file AREA-NUMBER.txt with a line for each situation:
 RESULT begins with "holds", with "fault A:", "fault B:" or "fault C:", or with "same fault" if
 another line counts its cause. That must be a line of the most common use in which it showed.
 """
-from __future__ import annotations
-
 import dataclasses
 import pathlib
 import re

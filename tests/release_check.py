@@ -9,8 +9,6 @@ that reach what has changed since. Any other part resumes with the test programs
 The whole record is tests/release-check/VERSION.json. Commit it with the fuzzers' corpus, at any time: such
 a commit changes no source. The exit status is 0 only if all parts have passed.
 """
-from __future__ import annotations
-
 import argparse
 import contextlib
 import fcntl

@@ -1,6 +1,4 @@
 """The parts of the release check, in their order. Each is meant to take at most 30 minutes on two cores."""
-from __future__ import annotations
-
 import dataclasses
 import os
 import re

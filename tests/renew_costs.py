@@ -6,8 +6,6 @@ usage: tests/renew_costs.py LOG...
 A program that passed in a LOG gets its last times there. The others keep their times, and a new
 file of Python tests gets the median of those files. Programs that no longer exist are removed.
 """
-from __future__ import annotations
-
 import os
 import pathlib
 import re

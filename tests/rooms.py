@@ -12,8 +12,6 @@ map of ARCHITECTURE.md. The map must have every room.
 The files in meta/tables stand together by subject, but depend on each other by
 layer. Each counts as part of the room that has the shared code of its layer.
 """
-from __future__ import annotations
-
 import collections
 import glob
 import os

@@ -28,8 +28,6 @@ With BELOW=10 programs that take 10 seconds or more by tests/costs.txt are left 
 With TEST_JOBS=3 only three programs run at once, instead of three for each processor.
 With COUNTS=FILE the two numbers are appended there too.
 """
-from __future__ import annotations
-
 import argparse
 import concurrent.futures
 import dataclasses

@@ -12,8 +12,6 @@ program, and without any load:
 The command runs for up to twice RUN-MS, stands still for STALL-MS, and so on.
 The exit status is the command's.
 """
-from __future__ import annotations
-
 import contextlib
 import glob
 import os

@@ -6,8 +6,6 @@ usage: GODWIT=build/godwit bench/edge/fleet.py [DEVICES]
 The devices are simulated: each enrols with a key of its own by the code of one
 group, and every tenth sends a report with its certificate. Prints a table.
 """
-from __future__ import annotations
-
 import concurrent.futures
 import http.client
 import json

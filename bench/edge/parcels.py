@@ -6,8 +6,6 @@ usage: GODWIT=build/godwit bench/edge/parcels.py
 All use one server, TLS and the loopback. The agents are timed from their start until
 each has the file in its folder. Prints a table with a row for each round.
 """
-from __future__ import annotations
-
 import os
 import pathlib
 import resource

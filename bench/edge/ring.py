@@ -6,8 +6,6 @@ usage: GODWIT=build/godwit bench/edge/ring.py
 It needs root, because the agent gets an ext4 of its own on a loop device. The large ring
 is the measured one with older chunks before it, whose clips are links to a sparse file.
 """
-from __future__ import annotations
-
 import os
 import pathlib
 import re

@@ -5,8 +5,6 @@ usage: GODWIT=build/godwit bench/edge/watch.py EARLIER-AGENT
 
 It needs root, because each run gets an ext4 of its own on a loop device. The two agents take turns.
 """
-from __future__ import annotations
-
 import os
 import pathlib
 import statistics

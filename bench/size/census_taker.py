@@ -1,6 +1,4 @@
 """Runs the steps of the census on a filled store, and keeps what each one costs."""
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -1,6 +1,4 @@
 """Counts what processes read, write, compute and keep in memory, from /proc."""
-from __future__ import annotations
-
 import contextlib
 import os
 import pathlib

@@ -1,6 +1,4 @@
 """A store with millions of objects, and a small one to which it replicates."""
-from __future__ import annotations
-
 import os
 import pathlib
 import subprocess

@@ -6,8 +6,6 @@ disk. The entries are written as fast as the machine can, not at that rate, by t
 that nearly every write is an entry of its own. Shortly before the end one object is erased, and
 then the leader restarts. The server returns while the writes go on. All figures are measured.
 """
-from __future__ import annotations
-
 import json
 import os
 import pathlib

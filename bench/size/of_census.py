@@ -17,8 +17,6 @@ Five minutes after its start, each server rehearses a recovery, and reads its mi
 The drives' threads do that reading, so it counts for whichever step runs meanwhile. In the larger
 store, those are the rows from "ten idle seconds" to `policy dry-run`.
 """
-from __future__ import annotations
-
 import contextlib
 import glob
 import json

@@ -7,8 +7,6 @@ all the server's calls to read and write, whether or not they reach a disk, so t
 In the second case, 40 further erasures arrive, a second apart, while the traces are removed. In the third, the catalogue is
 followed to another store. The figures for a day extend the line through both sizes to 20 million objects.
 """
-from __future__ import annotations
-
 import itertools
 import json
 import os

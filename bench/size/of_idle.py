@@ -7,8 +7,6 @@ All other threads are measured for a minute, on a server with one drive. That dr
 then has the 59,600 segments of a full drive of 20 TB, as sparse files. The figure for 300 million shards counts
 the difference twelve times.
 """
-from __future__ import annotations
-
 import os
 import pathlib
 import subprocess

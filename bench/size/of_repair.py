@@ -26,8 +26,6 @@ client's pauses and `--hedge` are stretched alike, which keeps the ratios. Times
 at full speed. On a busy machine the rates are too low, because a drive stands idle while its thread waits
 for a core. BENCH_SHARDS_KIB ("2048 1024 64") has the sizes of the shards.
 """
-from __future__ import annotations
-
 import os
 import random
 import statistics

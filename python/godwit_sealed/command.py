@@ -1,6 +1,4 @@
 """The command `godwit-sealed`."""
-from __future__ import annotations
-
 import argparse
 import gc
 import os

@@ -1,6 +1,4 @@
 """The fsspec file system `godwit://`, which reads a store's sealed objects by their plain names."""
-from __future__ import annotations
-
 import errno
 import os
 import posixpath

@@ -1,6 +1,4 @@
 """Identities, which are private keys, and the files that hold them."""
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable

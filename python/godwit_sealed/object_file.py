@@ -1,6 +1,4 @@
 """An open object of the store, as one of fsspec's files."""
-from __future__ import annotations
-
 import io
 from collections.abc import Sequence
 from functools import partial

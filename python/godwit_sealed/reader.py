@@ -1,6 +1,4 @@
 """The plain text of sealed data, as a file."""
-from __future__ import annotations
-
 import io
 import operator
 import os

@@ -1,6 +1,4 @@
 """Lists and fetches stored bytes through s3fs. It knows nothing of sealing."""
-from __future__ import annotations
-
 import asyncio
 import errno
 import re

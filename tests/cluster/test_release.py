@@ -3,8 +3,6 @@ back as long as that is promised (docs/operate/UPGRADE.md); and while servers of
 programs are in it, everything that servers do with each other works between
 them. Method: the release, built from its commit; a history of clients at all
 gateways, judged by linear.py; clients behind a load balancer."""
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@
 Clients write and delete in the old store meanwhile, and later in the new one. At the end
 the cluster must have exactly the versions that are expected. It takes a minute or two.
 """
-from __future__ import annotations
-
 import json
 import os
 import random

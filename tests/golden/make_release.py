@@ -13,8 +13,6 @@ one backup, one followed copy and one mirror, all of the server `one`. Only `dri
 
 These files are records. Make them again only to cover more, never to make a test pass.
 """
-from __future__ import annotations
-
 import datetime
 import json
 import os

@@ -6,8 +6,6 @@ usage: tests/golden/make_seal_vectors.py
 It needs build/godwit, age and zstd. The files of a release are never written again: further
 vectors get a new number. seal-vectors-v1.txt explains their form.
 """
-from __future__ import annotations
-
 import base64
 import hashlib
 import os

@@ -8,8 +8,6 @@ MinIO's admin API, and the other through MinIO's export. Bucket policies come wi
 Godwit must answer each request as MinIO does, except as docs/reference/MINIO.md says. The table that the
 ordinary tests use is checked first.
 """
-from __future__ import annotations
-
 import argparse
 import collections
 import contextlib

@@ -7,8 +7,6 @@ It starts each store that is given on loopback. One bucket gets the bulk of the 
 versions, delete markers, parts, tags and locks. Others get what is peculiar to the store.
 It prints the wall time of each step, and the processor time of the Godwit server.
 """
-from __future__ import annotations
-
 import argparse
 import base64
 import contextlib

@@ -9,8 +9,6 @@ send exactly what is missing. Keys that the store would change must fail, and ha
 Then the address leads to a proxy without a route, and to a second store of the same kind, which
 gets everything once it is accepted. Neither counts before that, nor does a suspended bucket.
 """
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

@@ -1,6 +1,4 @@
 """Kills a program without losing what it has counted for `make coverage`."""
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,6 +1,4 @@
 """Finds out whether a program has sanitizers, and collects what they report."""
-from __future__ import annotations
-
 import functools
 import glob
 import os

@@ -6,8 +6,6 @@
 Each history applies random faults of tests/rig/storage/shard_faults.py to a new store. As
 root, the faults include full disks and cut links.
 """
-from __future__ import annotations
-
 import argparse
 import os
 import pathlib

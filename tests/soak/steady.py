@@ -14,8 +14,6 @@ so that the first one both leads and follows. The folders of all are measured.
 A run needs about ten minutes, so that each quarter of it has all cycles. Erasures keep those
 short, because they cut the logs and collect all garbage. Without them, it needs hours.
 """
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -5,8 +5,6 @@ CALLS maps an operation's name to a function that draws a Call in a world
 A call that changes who may do what has an effect on the model. The others are valid
 but harmless, or fail after the permission check because something is missing.
 """
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass, field

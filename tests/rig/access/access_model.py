@@ -4,8 +4,6 @@ This model is written from those pages and from AWS's "Policy evaluation logic",
 not from the server's code. Keep it so: change the docs first. The step numbers are
 those of ACCESS.md. A policy is a list of statements, and None stands for no policy.
 """
-from __future__ import annotations
-
 import ipaddress
 import re
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 The world exists twice: in a running server, and in the model (access_model.py). Each
 request goes to both, and World.differences collects those that they judge differently.
 """
-from __future__ import annotations
-
 import base64
 import collections
 import json

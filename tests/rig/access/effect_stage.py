@@ -1,7 +1,5 @@
 """A server on which callers take the ways of effect_ways.py, and a model of what policies
 then see. The model follows docs/reference/ACCESS.md, and not the server's code."""
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

@@ -4,8 +4,6 @@ WAYS maps a name to a function that prepares a request on a stage (effect_stage.
 lists its effects: each is an action with the values of all keys that describe it. A way
 that is called "stray" sends something that its operation ignores.
 """
-from __future__ import annotations
-
 import base64
 import hashlib
 import io

@@ -2,8 +2,6 @@
 
 The store has one entity of each kind, in the path /apps/ and with the tag team=red. No
 call changes what a later one is judged by, whether it is allowed or not."""
-from __future__ import annotations
-
 import re
 from fnmatch import fnmatchcase
 

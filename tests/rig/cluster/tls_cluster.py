@@ -1,6 +1,4 @@
 """Servers with --tls auto on this machine's loopback, at which devices can enrol."""
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Servers of a cluster that are replaced by others, while clients behind what a
 load balancer does may see no error."""
-from __future__ import annotations
-
 import select
 import threading
 from collections.abc import Iterator

@@ -1,6 +1,4 @@
 """What the tests and the benchmark of the Python package share."""
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,6 +1,4 @@
 """The valid and damaged sealed files of tests/golden/seal-vectors-v1.txt, which explains them."""
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -11,8 +11,6 @@ The running programs are those of released.py. A line of the last release may be
 changelog names what it is about, in backticks and in a section of a later version. A parameter,
 a label or a JSON member needs its route, metric or command in the same item.
 """
-from __future__ import annotations
-
 import functools
 import json
 import os

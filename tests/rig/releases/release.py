@@ -4,8 +4,6 @@ That needs the commit, which a shallow clone has not. Tests take a build without
 which compiles in half the time. They run only the last release's programs, and the agent of 0.1.0.
 What the other releases stored is in tests/golden.
 """
-from __future__ import annotations
-
 import dataclasses
 import fcntl
 import os

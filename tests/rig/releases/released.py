@@ -31,8 +31,6 @@ From program format 14 on there is also:
 
     heir     a single server that has migrated all of `worn`, and has links to `far`
 """
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

@@ -2,8 +2,6 @@
 
 conda-forge has the packages minio-server and seaweedfs, and Debian has radosgw, ceph-mon and ceph-osd.
 """
-from __future__ import annotations
-
 import base64
 import contextlib
 import glob

@@ -3,8 +3,6 @@
 Without that variable, a store is one server at 127.0.0.1. stores.py has the set-ups, and
 choice.py decides which tests run in them. This file has what clients must know.
 """
-from __future__ import annotations
-
 import os
 
 NAME = os.environ.get("SETUP", "")

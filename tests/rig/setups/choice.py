@@ -4,8 +4,6 @@ The set-up replaces each Server that a fixture starts, unless that has options w
 store in another way. A server that a test starts in its body stays a single one, such as the far end of a link.
 tests/setups-excused.txt lists the rules and the tests that are excused.
 """
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

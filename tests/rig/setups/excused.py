@@ -1,6 +1,4 @@
 """Reads tests/setups-excused.txt."""
-from __future__ import annotations
-
 import fnmatch
 import pathlib
 from typing import NamedTuple

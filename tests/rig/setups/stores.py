@@ -1,6 +1,4 @@
 """The set-ups. Each is a store that a test uses like one Server."""
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import json

@@ -3,8 +3,6 @@
 A client's step() is called at an even pace by one thread, and its finish() once, when all
 servers are up. Both raise AssertionError if the store has broken a promise.
 """
-from __future__ import annotations
-
 import collections
 import contextlib
 import http.client

@@ -3,8 +3,6 @@
 Whatever may grow is named here with its cause, and explains only its own share. The grains
 are for chance alone.
 """
-from __future__ import annotations
-
 import contextlib
 import os
 import re

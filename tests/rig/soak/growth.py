@@ -6,8 +6,6 @@ judged by its lowest value, its floor. The first quarter is left to caches and p
 quantity grows if its floor rises from the second quarter to the third, and again to the
 fourth. A quarter must therefore be longer than the slowest cycle.
 """
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 
