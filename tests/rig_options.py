@@ -37,7 +37,7 @@ ON_REQUEST = {
     "tests/rig/storage/mirrored.py:NO_MIRROR": "catalogue-mirror",
 }
 # These start the releases' archived stores, which need the options that they were made with.
-ARCHIVES = ("tests/rig/releases/released.py", "tests/rig/releases/stored.py")
+ARCHIVES = ("tests/rig/releases/released.py", "tests/rig/releases/states.py", "tests/rig/releases/stored.py")
 OPTION = re.compile(r"(?<![\w-])--([a-z][a-z0-9-]*)")
 REPOSITORY = pathlib.Path(__file__).resolve().parent.parent
 
