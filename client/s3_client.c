@@ -19,6 +19,7 @@
 #include "client/http_endpoint.h"
 #include "client/peer_release.h"
 #include "client/s3_address.h"
+#include "client/s3_code.h"
 #include "client/s3_head.h"
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
@@ -105,63 +106,6 @@ void s3_client_free(struct s3_client *c)
 }
 
 /* ---- errors ---- */
-
-int s3_client_error(const char *code, int status)
-{
-    static const struct {
-        const char *code;
-        int rc;
-    } known[] = {
-        {"NoSuchKey", ERR_NO_KEY},
-        {"NoSuchVersion", ERR_NO_KEY},
-        {"NoSuchBucket", ERR_NO_BUCKET},
-        {"NoSuchUpload", ERR_NO_UPLOAD},
-        {"BucketAlreadyOwnedByYou", ERR_BUCKET_EXISTS},
-        {"BucketAlreadyExists", ERR_BUCKET_EXISTS},
-        {"BucketNotEmpty", ERR_BUCKET_NOT_EMPTY},
-        {"InvalidPart", ERR_BAD_PART},
-        {"InvalidPartOrder", ERR_PART_ORDER},
-        {"EntityTooSmall", ERR_PART_TOO_SMALL},
-        {"EntityTooLarge", ERR_LIMIT},
-        {"PreconditionFailed", ERR_PRECONDITION},
-        {"InvalidRange", ERR_RANGE},
-        {"BadDigest", ERR_MISMATCH},
-        {"XAmzContentChecksumMismatch", ERR_MISMATCH},
-        {"XAmzContentSHA256Mismatch", ERR_MISMATCH},
-        {"SlowDown", ERR_BUSY},
-        {"ConditionalRequestConflict", ERR_BUSY},
-        {"StorageFull", ERR_FULL},
-        {"NotImplemented", ERR_UNSUPPORTED},
-    };
-
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
-        if (strcmp(code, known[i].code) == 0) {
-            return known[i].rc;
-        }
-    }
-    switch (status) {
-        case 401:
-        case 403:
-            return ERR_DENIED;
-        case 404:
-            return ERR_NOT_FOUND;
-        case 409:
-            return ERR_EXISTS;
-        case 412:
-            return ERR_PRECONDITION;
-        case 416:
-            return ERR_RANGE;
-        case 501:
-            return ERR_UNSUPPORTED;
-        case 429:
-        case 503:
-            return ERR_BUSY;
-        case 507:
-            return ERR_FULL;
-        default:
-            return status >= 500 ? ERR_IO : ERR_BAD_INPUT;
-    }
-}
 
 static int take_message(void *arg, const char *path, const char *text,
                         struct err *err)
@@ -263,7 +207,7 @@ static int read_answer(const struct s3_client *c, struct s3_call *k,
     if (o.verdict == S3_VERDICT_DONE) {
         return 0;
     }
-    rc = s3_client_error(o.code, r->status);
+    rc = s3_code_error(o.code, r->status);
     if (rc == ERR_BAD_INPUT && o.verdict == S3_VERDICT_RETRY) {
         rc = ERR_IO; /* callers take ERR_BAD_INPUT for a final refusal */
     }

@@ -20,7 +20,7 @@
  * is not counted as an attempt, unless attempts_max is 1: the request waits for
  * its turn, until minutes pass in which the client gets no request through.
  *
- * An S3 error becomes an ERR_* code (s3_client_error) and a message such as
+ * An S3 error becomes an ERR_* code (s3_code_error) and a message such as
  * "NoSuchKey: The specified key does not exist."
  *
  * Source: AWS S3 API Reference.
@@ -100,10 +100,6 @@ typedef int s3_guard_fn(void *arg, const struct s3_exchange *, struct err *);
 void s3_client_guard(struct s3_client *c, s3_guard_fn *fn, void *arg);
 /* Returns that @arg, or NULL if the client has no guard. */
 void *s3_client_guard_arg(const struct s3_client *c);
-
-/* Maps an S3 error code to an ERR_* code, such as NoSuchKey to ERR_NO_KEY. Uses
- * @status if the code is empty or unknown. Never returns 0. */
-int s3_client_error(const char *code, int status);
 
 /* ---- buckets ---- */
 

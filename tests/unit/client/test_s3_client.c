@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
+#include "client/s3_code.h"
 #include "crypto/digest.h"
 #include "crypto/requests/sigv4.h"
 #include "tests/lib/canned_server.h"
@@ -356,7 +357,7 @@ static void s3_codes_become_ours(void **state)
 
     (void)state;
     for (size_t i = 0; i < COUNT(cases); i++) {
-        assert_int_equal(s3_client_error(cases[i].code, cases[i].status),
+        assert_int_equal(s3_code_error(cases[i].code, cases[i].status),
                          cases[i].rc);
     }
 }
