@@ -51,8 +51,8 @@ const char *format_release(uint32_t format);
  * @version is too old to run beside this one. */
 [[nodiscard]] int format_check_version(const char *version, struct err *err);
 
-/* Returns the cluster's format, which is the lowest of its servers' formats, but
- * at least FORMAT_OLDEST. If @r lists no servers, it returns this program's
+/* Returns the cluster's format, which is the lowest of its servers' formats,
+ * but at least FORMAT_OLDEST. If @r lists no servers, it returns this program's
  * format. */
 uint32_t format_of_cluster(const struct meta_registry *r);
 

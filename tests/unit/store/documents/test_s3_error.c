@@ -95,7 +95,9 @@ static void no_answer_stands_twice(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         for (size_t j = 0; j < i; j++) {
-            assert_true(s3_error_status(all[i]) != s3_error_status(all[j]) || strcmp(s3_error_code(all[i]), s3_error_code(all[j])) != 0);
+            assert_true(s3_error_status(all[i]) != s3_error_status(all[j]) ||
+                        strcmp(s3_error_code(all[i]), s3_error_code(all[j])) !=
+                            0);
         }
     }
 }

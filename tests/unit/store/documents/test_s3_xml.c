@@ -352,8 +352,14 @@ static void bad_completions_are_refused(void **state)
         }
         assert_null(c.parts);
     }
-    assert_int_equal(read_complete("<CompleteMultipartUpload><Party/></CompleteMultipartUpload>", &(struct xml_complete){0}, nullptr), ERR_BAD_PART);
-    assert_int_equal(read_complete("<CompleteMultipartUpload/>", &(struct xml_complete){0}, nullptr), ERR_BAD_PART);
+    assert_int_equal(
+        read_complete(
+            "<CompleteMultipartUpload><Party/></CompleteMultipartUpload>",
+            &(struct xml_complete){0}, nullptr),
+        ERR_BAD_PART);
+    assert_int_equal(read_complete("<CompleteMultipartUpload/>",
+                                   &(struct xml_complete){0}, nullptr),
+                     ERR_BAD_PART);
 }
 
 static void a_cut_document_is_refused_at_each_byte(void **state)
