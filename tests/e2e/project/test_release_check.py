@@ -15,7 +15,7 @@ import release_check
 import renew_costs
 import run
 from fresh import parts as fresh_parts
-from release_parts import PARTS, Part, divided
+from release_parts import PARTS, Part
 from rig import ROOT
 
 A, B, C = TESTS = [f"tests/e2e/test_{name}.py" for name in "abc"]
