@@ -98,7 +98,9 @@ int slices_post(const struct cli_options *o, const char *path,
             break;
         }
         add(&sums, a->root);
-        after = answer_text(a->root, "slice_next");
+        /* A caller who may not list the bucket gets no counts, and no slices.
+         */
+        after = answer_text(a->root, "slice_next?");
         if (after[0] == '\0' ||
             (enough != NULL && json_u64_or(a->root, enough, 0) > 0)) {
             write_whole(&sums, kept.root, out);
