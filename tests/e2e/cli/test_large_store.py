@@ -17,9 +17,13 @@ class Reader(Handler):
 
 
 def ask(server, answer, *command, **env):
+    """As a real server does, the stand-in tells its release, so that the command need not ask for its status."""
+    def instead(method, target):
+        return 200, answer() if method == "GET" and target != "/-/live" else b"{}", {"x-godwit-release": "99.0.0"}
+
     with ScriptedStore() as store:
         store.RequestHandlerClass = Reader
-        store.instead = lambda method, target: (200, answer() if method == "GET" else b"{}", {})
+        store.instead = instead
         return server.cli(*command, env={"GODWIT_ENDPOINT": store.url, **env})
 
 
