@@ -20,8 +20,6 @@
 
 #define RECIPIENTS_MAX 7               /* one more may be the device's own */
 #define RESOURCE "arn:aws:s3:::%s/%s*" /* a device's bucket and prefix */
-/* An older server would drop overrides, and enrol nobody in a write-only group.
- */
 
 int device_name_check(const char *field, const char *name, struct err *err)
 {
