@@ -350,7 +350,7 @@ def test_refusals(w, server, bucket_of):
     listed = w.versions()
     assert "identity of a new recipient" in w.reseal(to=[w.spare], status=2)
     with w.proxy(lambda r: 405 if r.command == "POST" else None) as env:
-        assert "only a Godwit newer than" in w.reseal(env=env, status=1)
+        assert "only Godwit can reseal" in w.reseal(env=env, status=1)
 
     raw, target = w.store.raw(), {RESEAL: version + " " + listed[0][0]["ETag"].strip('"')}
     assert b"must be sealed" in raw.request("PUT", w.bucket, "k", headers=target, body=b"plain").body

@@ -32,7 +32,7 @@ def fuzz(tmp_path):
     """It gets no options for sanitizers, or the runner would count the intended crash."""
     (tmp_path / "tests/fuzz").mkdir(parents=True)
     (tmp_path / "a.c").write_text(SOURCE)
-    run(need("clang"), "-fsanitize=fuzzer", f'-DRARE="{RARE.decode()}"', "-o", "tests/fuzz/fuzz_a", "a.c", cwd=tmp_path)
+    run(need("clang-22"), "-fsanitize=fuzzer", f'-DRARE="{RARE.decode()}"', "-o", "tests/fuzz/fuzz_a", "a.c", cwd=tmp_path)
     return lambda **more: run(str(ROOT / "tests/run_fuzz.sh"), str(tmp_path), "1", "fuzz_a", check=False,
                               env=dict(PATH=os.environ["PATH"], FUZZ_CORPUS=str(tmp_path / "archives"), **more))
 
