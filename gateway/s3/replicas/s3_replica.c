@@ -89,7 +89,7 @@ static void name_setter(struct request *r, struct command_more *more)
     } else if (request_header(r, REPLICA_LINK_HEADER) != NULL) {
         setter = LOCK_BY_SHARED_CLIENT;
     }
-    more->lock_setter = setter;
+    more->lock_setter = (uint8_t)setter;
 }
 
 static bool take_name(struct request *r, struct command_more *more)
