@@ -1,3 +1,4 @@
+# tests/reference.py makes the parameters and request bodies of the admin API from gateway/admin/*/*_inputs.c.
 openapi: 3.1.0
 info:
   title: Godwit, all below /-/
@@ -7,18 +8,15 @@ info:
 
     Requests are signed as those of S3 are (Signature Version 4, service s3), by root, by a
     user whose policy allows `godwit:` and the operation (the operationId here, as in
-    `godwit:AdminUsers`), or by temporary credentials of theirs. What changes something
-    takes query parameters, or a JSON body where secrets are in it. An unknown member of such
-    a body is an error, except in a device's own requests. Errors are S3's: XML
-    with Code and Message; nothing has changed then. Members may come to be more: who
-    reads an answer leaves out what he does not know.
+    `godwit:AdminUsers`), or by temporary credentials of theirs. Errors are S3's: XML with Code and Message,
+    and nothing has changed then. Later releases may add members to an answer, so ignore those that you do not know.
 
-    An unknown query parameter is ignored. But a change is refused if it has `dry-run` in another spelling, or on a
-    route without a dry run.
+    An operation of the admin API takes only the parameters and members that are listed here, each once. It refuses
+    all others, and any combination in which one would have no effect. The routes for devices, and those that need
+    no signature, ignore what they do not know.
 
-    A boolean parameter is on if it is `true`, in any case, or `1`. The values `false`, `0`, `no` and `off` also turn off `update`,
-    `revoke`, `force`, `live` and the switches of /-/master-keys. Any other switch that needs no value, such as `dry-run`,
-    `check` or `drill`, is on whatever its value.
+    A boolean parameter is on if it is `true`, `1` or empty, and off if it is `false`, `0`, `no` or `off`, in any case.
+    Other values are refused. So is the empty one, unless the parameter has `allowEmptyValue`.
 
     Any JSON answer may have `notices`, a list of warnings in words, which a front end should show.
 servers:
@@ -99,7 +97,8 @@ paths:
       tags: [health]
       summary: How this server is, and what it knows of the cluster
       parameters:
-        - {name: history, in: query, description: "Also ask all servers for the S3 traffic of this period", schema: {enum: [hour, day, week]}}
+        - {name: history, in: query, description: "Also ask all servers for the S3 traffic of this period", schema: {type: string, enum: [hour, day, week]}}
+        - {name: shown, in: query, deprecated: true, allowEmptyValue: true, description: "It has no effect", schema: {type: boolean}}
       responses:
         "200":
           description: Works while the cluster cannot serve, too
@@ -111,7 +110,7 @@ paths:
       tags: [buckets]
       summary: Where every shard of an object lies
       parameters:
-        - {$ref: "#/components/parameters/bucket"}
+        - {name: bucket, in: query, required: true, schema: {type: string}}
         - {name: key, in: query, required: true, schema: {type: string}}
       responses:
         "200":
@@ -129,11 +128,11 @@ paths:
         It needs no leader.
       parameters:
         - {name: watcher, in: query, required: true, description: "16 random hex digits", schema: {type: string}}
-        - {name: bucket, in: query, schema: {type: string}}
-        - {name: user, in: query, schema: {type: string}}
-        - {name: status, in: query, description: "Statuses or their classes, such as 403,5xx", schema: {type: string}}
-        - {name: least_ms, in: query, description: "The shortest duration", schema: {type: integer}}
-        - {name: all, in: query, description: "Also the routes that need no signature", schema: {type: boolean}}
+        - {name: bucket, in: query, schema: {type: string, maxLength: 255}}
+        - {name: user, in: query, schema: {type: string, maxLength: 255}}
+        - {name: status, in: query, description: "Statuses or their classes, such as 403,5xx", schema: {type: string, maxLength: 255}}
+        - {name: least_ms, in: query, description: "The shortest duration", schema: {type: integer, minimum: 0, maximum: 86400000}}
+        - {name: all, in: query, allowEmptyValue: true, description: "Also the routes that need no signature", schema: {type: boolean}}
       responses:
         "200":
           description: Each server's requests, or why they are missing
@@ -155,10 +154,10 @@ paths:
       tags: [buckets]
       summary: Objects and unfinished uploads that cannot be read, page by page
       parameters:
-        - {$ref: "#/components/parameters/bucket"}
+        - {name: bucket, in: query, required: true, schema: {type: string}}
         - {name: prefix, in: query, schema: {type: string}}
         - {name: key, in: query, description: "Go on behind this one", schema: {type: string}}
-        - {name: version, in: query, description: "of key", schema: {type: string}}
+        - {name: version, in: query, description: "Of that key. Only with key", schema: {type: string}}
       responses:
         "200":
           description: What was found, and where to go on; next is null at the end
@@ -168,10 +167,10 @@ paths:
       tags: [buckets]
       summary: Fetch such objects from the remote of the bucket's link, page by page
       parameters:
-        - {$ref: "#/components/parameters/bucket"}
+        - {name: bucket, in: query, required: true, schema: {type: string}}
         - {name: prefix, in: query, schema: {type: string}}
         - {name: key, in: query, description: "Go on behind this one", schema: {type: string}}
-        - {name: version, in: query, description: "of key", schema: {type: string}}
+        - {name: version, in: query, description: "Of that key. Only with key", schema: {type: string}}
       responses:
         "200":
           description: What is still lost, and where to go on; next is null at the end
@@ -182,8 +181,8 @@ paths:
       tags: [cluster]
       summary: A backup of the catalogue
       parameters:
-        - {name: unconfirmed, in: query, description: "Let the backup end the alarm backup-needed when it is confirmed, and not when it is sent", schema: {type: string}}
-        - {name: confirm, in: query, description: "The header x-godwit-backup of an unconfirmed backup that is now safely stored; no backup is sent", schema: {type: string}}
+        - {name: unconfirmed, in: query, allowEmptyValue: true, description: "Let the backup end the alarm backup-needed when it is confirmed, and not when it is sent", schema: {type: boolean}}
+        - {name: confirm, in: query, description: "The header x-godwit-backup of an unconfirmed backup that is now safely stored; no backup is sent. It must come alone", schema: {type: string}}
       responses:
         "200":
           description: For `godwit catalogue restore`
@@ -212,8 +211,8 @@ paths:
       tags: [cluster]
       summary: Keep an encrypted copy of the catalogue at a remote, in place of any earlier one
       parameters:
-        - {name: remote, in: query, required: true, description: The caller must be among its users or an administrator of remotes, schema: {type: string}}
-        - {name: path, in: query, required: true, description: BUCKET or BUCKET/PREFIX, schema: {type: string}}
+        - {name: remote, in: query, required: true, description: "The caller must be among its users or an administrator of remotes", schema: {type: string}}
+        - {name: path, in: query, required: true, description: "BUCKET or BUCKET/PREFIX", schema: {type: string}}
       responses:
         "200":
           description: It is done; a warning names a bucket whose residency covers the catalogue
@@ -245,9 +244,9 @@ paths:
       tags: [cluster]
       summary: Accept the catalogue, resume deletion, free the shards that were kept in doubt, and declare this the live store unless it is a drill
       parameters:
-        - {name: force, in: query, allowEmptyValue: true, description: Give up small objects that have not been found again, schema: {type: string}}
-        - {name: drill, in: query, allowEmptyValue: true, description: "Go on as a drill, which changes nothing outside itself. Releases before 0.4.0, whose status has no standing, ignore this", schema: {type: string}}
-        - {name: live, in: query, allowEmptyValue: true, description: End a drill, schema: {type: string}}
+        - {name: force, in: query, allowEmptyValue: true, description: "Give up small objects that have not been found again", schema: {type: boolean}}
+        - {name: drill, in: query, allowEmptyValue: true, description: "Go on as a drill, which changes nothing outside itself. Not with live", schema: {type: boolean}}
+        - {name: live, in: query, allowEmptyValue: true, description: "End a drill", schema: {type: boolean}}
       responses:
         "200":
           description: resumed is false if nothing was in doubt
@@ -282,8 +281,8 @@ paths:
       tags: [cluster]
       summary: Make one
       parameters:
-        - {name: expires, in: query, description: "seconds", schema: {type: integer, minimum: 1, default: 3600}}
-        - {name: uses, in: query, schema: {type: integer, minimum: 1, default: 1}}
+        - {name: expires, in: query, description: "In seconds", schema: {type: integer, minimum: 1, maximum: 31536000, default: 3600}}
+        - {name: uses, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1}}
         - {name: note, in: query, schema: {type: string}}
       responses:
         "200":
@@ -312,9 +311,10 @@ paths:
       tags: [cluster]
       summary: Empty a server, use it again, remove it
       parameters:
-        - {name: server, in: query, required: true, description: "number or name", schema: {type: string}}
-        - {$ref: "#/components/parameters/action"}
-        - {$ref: "#/components/parameters/force"}
+        - {name: server, in: query, required: true, description: "Its number or name", schema: {type: string}}
+        - {name: action, in: query, required: true, schema: {type: string, enum: [drain, resume, remove, forecast]}}
+        - {name: force, in: query, description: "Treat it as lost for ever. Only with action=remove", schema: {type: boolean}}
+        - {name: accept-loss, in: query, description: "Go on even if objects become unreadable. Only with force", schema: {type: boolean}}
       responses:
         "200":
           description: It is done
@@ -335,10 +335,11 @@ paths:
       tags: [cluster]
       summary: Empty a drive, use it again, remove it, label it
       parameters:
-        - {name: drive, in: query, required: true, schema: {oneOf: [{type: integer}, {type: string}]}, description: "An id; for label, also several with commas"}
-        - {name: action, in: query, required: true, schema: {enum: [drain, resume, remove, forecast, label]}}
-        - {name: label, in: query, schema: {type: string}, description: "For label, which works on a single server too; an empty one removes the label"}
-        - {$ref: "#/components/parameters/force"}
+        - {name: drive, in: query, required: true, description: "An id; for label, also several with commas", schema: {type: string}}
+        - {name: action, in: query, required: true, schema: {type: string, enum: [drain, resume, remove, forecast, label]}}
+        - {name: label, in: query, description: "It works on a single server too. An empty one removes the label. Only with action=label", schema: {type: string}}
+        - {name: force, in: query, description: "Treat it as lost for ever. Only with action=remove", schema: {type: boolean}}
+        - {name: accept-loss, in: query, description: "Go on even if objects become unreadable. Only with force", schema: {type: boolean}}
       responses:
         "200":
           description: It is done
@@ -366,7 +367,7 @@ paths:
       tags: [cluster]
       summary: Pause a background job of this server, or let it go on
       parameters:
-        - {name: name, in: query, required: true, schema: {type: string}, description: "As jobs of /-/status has it"}
+        - {name: name, in: query, required: true, description: "As jobs of /-/status has it", schema: {type: string}}
         - {name: paused, in: query, required: true, schema: {type: boolean}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
@@ -377,9 +378,9 @@ paths:
       summary: Start a round of a background job, here and at the leader
       description: The answer is 412 if the job is paused, and 503 if the leader does not answer.
       parameters:
-        - {name: name, in: query, required: true, schema: {type: string}, description: "As jobs of /-/status has it"}
-        - {name: wait, in: query, schema: {type: boolean}, description: "Answer when the round has ended, or after ten seconds"}
-        - {name: request, in: query, schema: {type: integer}, description: "From an earlier answer, to ask about that round instead of starting another"}
+        - {name: name, in: query, required: true, description: "As jobs of /-/status has it", schema: {type: string}}
+        - {name: wait, in: query, allowEmptyValue: true, description: "Answer when the round has ended, or after ten seconds", schema: {type: boolean}}
+        - {name: request, in: query, description: "From an earlier answer, to ask about that round instead of starting another", schema: {type: integer, minimum: 1, maximum: 9007199254740991}}
       responses:
         "200":
           description: Whether a round that began after the request has ended
@@ -417,7 +418,7 @@ paths:
       tags: [buckets]
       summary: How a bucket stores its bytes
       parameters:
-        - {$ref: "#/components/parameters/bucket"}
+        - {name: bucket, in: query, required: true, schema: {type: string}}
       responses:
         "200":
           description: With how far it is when it is being stored anew
@@ -428,9 +429,9 @@ paths:
       tags: [buckets]
       summary: Another erasure code, compression
       parameters:
-        - {$ref: "#/components/parameters/bucket"}
-        - {name: ec, in: query, description: "such as 4+2, 6+2+2, 1+2; default", schema: {type: string}}
-        - {name: compression, in: query, schema: {enum: [zstd, "off", default]}}
+        - {name: bucket, in: query, required: true, schema: {type: string}}
+        - {name: ec, in: query, description: "Such as 4+2, 6+2+2, 1+2 or default", schema: {type: string}}
+        - {name: compression, in: query, description: "zstd, off or default", schema: {type: string}}
       responses:
         "200":
           description: As it is now
@@ -443,7 +444,7 @@ paths:
       summary: All users but root
       parameters:
         - {name: name, in: query, description: "Only the user that this name means. A bare name means an account, or else a user in root's account", schema: {type: string}}
-        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give", schema: {type: string}}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give. Only with name", schema: {type: boolean}}
       responses:
         "200":
           description: With their policies
@@ -468,15 +469,37 @@ paths:
         With the member removed set to "skip", it leaves out a user or key that was removed here.
         A policy is sent as MinIO has it, needs AdminGroupPut, and is created only if its name is free.
       parameters:
-        - {name: import, in: query, schema: {type: string, enum: [group, policy, user, key, root-key]}}
-        - {name: compare, in: query, allowEmptyValue: true, description: "import: answer with the rights of a user or group that no import has made, and let imported users join such a group. With the value accept, an account may have other rights too", schema: {type: string}}
-        - {name: label, in: query, description: "import: the name of a key, unless it has one here", schema: {type: string, maxLength: 256}}
-        - {name: description, in: query, description: "import: the description of a key, unless it has one here", schema: {type: string, maxLength: 256}}
-        - {name: parts, in: query, description: "import: which of MinIO's policies the policy consists of (store/identity/minio_parts.h)", schema: {type: string}}
-        - {name: revoke, in: query, allowEmptyValue: true, description: "import: disable the user or group, or remove the key", schema: {type: string}}
-        - {name: check, in: query, allowEmptyValue: true, description: "import: change nothing", schema: {type: string}}
-        - {name: update, in: query, allowEmptyValue: true, schema: {type: string}}
-      requestBody: {$ref: "#/components/requestBodies/User"}
+        - {name: update, in: query, allowEmptyValue: true, description: "Change a user's policies, or an account's kind. Not with import", schema: {type: boolean}}
+        - {name: import, in: query, description: "Bring such an item from MinIO's export into root's account", schema: {type: string, enum: [group, policy, user, key, root-key]}}
+        - {name: compare, in: query, description: "Answer with the rights of a user or group that no import has made, and let imported users join such a group. With the value accept, an account may have other rights too. Only with import", schema: {type: string}}
+        - {name: label, in: query, description: "The name of a key, unless it has one here. Only with import", schema: {type: string}}
+        - {name: description, in: query, description: "The description of a key, unless it has one here. Only with import", schema: {type: string}}
+        - {name: parts, in: query, description: "Which of MinIO's policies the policy consists of (store/identity/minio_parts.h). Only with import", schema: {type: string}}
+        - {name: revoke, in: query, allowEmptyValue: true, description: "Disable the user or group, or remove the key. Only with import", schema: {type: boolean}}
+        - {name: check, in: query, allowEmptyValue: true, description: "Change nothing. Only with import", schema: {type: boolean}}
+        - {name: unique, in: query, deprecated: true, allowEmptyValue: true, description: "It has no effect", schema: {type: boolean}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [name]
+              properties:
+                name: {type: string}
+                policy: {type: string, description: "An IAM policy, as text"}
+                account: {type: string, description: "Create the user within this account, such as root. Not with update or import"}
+                kind: {type: string, description: "Of an account: tenant, or by default colleague. With update, it changes the kind and keeps the policy. Not with import"}
+                attach: {type: string, description: "With account or update: managed or ready-made policies, separated by commas. Not with import"}
+                detach: {type: string, description: "Names or ARNs of attached policies, separated by commas. An update with attach or detach keeps the user's own policy unless it has the member policy. Only with update"}
+                access_key: {type: string, description: "Random if it is left out. Not with update or import"}
+                secret_key: {type: string, description: "Not with update"}
+                source: {type: string, description: "A name for the MinIO that the item comes from. Only with import"}
+                user: {type: string, description: "The user of a key. Only with import"}
+                expires: {type: string, description: "When a key expires. Only with import"}
+                removed: {type: string, description: "With the value skip, what was removed here is not imported again. Only with import"}
+                groups: {type: array, items: {type: string}, description: "The groups of a user. Only with import"}
       responses:
         "200":
           description: The secret is shown this once; with update, {} or a warning
@@ -534,26 +557,38 @@ paths:
       summary: Judge a bucket, or create or update a user, of the file of godwit apply (docs/reference/APPLY.md)
       description: Only for a permanent key of root. A request about a bucket changes nothing, except with retain.
       parameters:
-        - {name: bucket, in: query, description: "Give bucket or user", schema: {type: string}}
+        - {name: bucket, in: query, description: "Give either this or user. Not with user", schema: {type: string}}
         - {name: user, in: query, description: "Its name in root's account", schema: {type: string}}
-        - {name: check, in: query, allowEmptyValue: true, description: "Change nothing", schema: {type: string}}
-        - {name: more, in: query, allowEmptyValue: true, description: "With user: the request for another user follows, so a success does not wait until all servers have the change. The last request waits for all of them", schema: {type: string}}
-        - {name: ec, in: query, description: "What the bucket is to get", schema: {type: string}}
-        - {name: compression, in: query, description: "What the bucket is to get", schema: {type: string}}
-        - {name: unversioned, in: query, allowEmptyValue: true, description: "The bucket is to have no versioning", schema: {type: string}}
-        - {name: retain, in: query, allowEmptyValue: true, description: "The body is the bucket's next policy. Give each version the governance retention that it would lose by that", schema: {type: string}}
-        - {name: slice, in: query, description: "With retain: only about so many versions", schema: {type: integer}}
-        - {name: slice-after, in: query, description: "The slice_next of the previous answer", schema: {type: string}}
+        - {name: check, in: query, allowEmptyValue: true, description: "Change nothing", schema: {type: boolean}}
+        - {name: more, in: query, allowEmptyValue: true, description: "The request for another user follows, so a success does not wait until all servers have the change. The last request waits for all of them. Only with user", schema: {type: boolean}}
+        - {name: ec, in: query, description: "What the bucket is to get. Only with bucket. Not with retain", schema: {type: string}}
+        - {name: compression, in: query, description: "What the bucket is to get. Only with bucket. Not with retain", schema: {type: string}}
+        - {name: unversioned, in: query, allowEmptyValue: true, description: "The bucket is to have no versioning. Only with bucket. Not with retain", schema: {type: boolean}}
+        - {name: retain, in: query, allowEmptyValue: true, description: "Give each version the governance retention that it would lose by the policy in the body. Only with bucket. Not with check", schema: {type: boolean}}
+        - {name: slice, in: query, description: "Look at so many versions, and at the rest of the last one's key. Any counts are then of these. Unless the answer's slice_next is empty, more follow. Only with retain", schema: {type: integer, minimum: 1}}
+        - {name: slice-after, in: query, description: "The slice_next of the previous answer. Only with retain", schema: {type: string, maxLength: 1024}}
       requestBody:
+        description: "With retain, the body is the bucket's next policy instead"
         required: true
         content:
           application/json:
             schema:
               type: object
-              description: The bucket as in the file, whose other members are ignored; or the user
+              additionalProperties: false
               properties:
-                policy: {type: [object, string], description: "Of a bucket, docs/policy.schema.json; of a user, the text of an IAM policy"}
-                keys: {type: array, items: {type: object, required: [access_key, secret_key]}}
+                policy: {description: "Of a bucket, docs/policy.schema.json; of a user, the text of an IAM policy"}
+                keys: {type: array, items: {type: object, additionalProperties: false, required: [access_key, secret_key], properties: {access_key: {type: string}, secret_key: {type: string}}}, description: "Only with user"}
+                versioning: {description: "As in the file. Only with bucket"}
+                object_lock: {description: "As in the file. Only with bucket"}
+                retention: {description: "As in the file. Only with bucket"}
+                encryption: {description: "As in the file. Only with bucket"}
+                kms_key: {description: "As in the file. Only with bucket"}
+                public_read: {description: "As in the file. Only with bucket"}
+                compression: {description: "As in the file. Only with bucket"}
+                ec: {description: "As in the file. Only with bucket"}
+                bucket_policy: {description: "As in the file. Only with bucket"}
+                cors: {description: "As in the file. Only with bucket"}
+                lifecycle: {description: "As in the file. Only with bucket"}
       responses:
         "200":
           description: How it was before the request
@@ -581,8 +616,8 @@ paths:
       tags: [users]
       summary: All groups, with their policies and members
       parameters:
-        - {name: name, in: query, description: Only the group that this name means, schema: {type: string}}
-        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give", schema: {type: string}}
+        - {name: name, in: query, description: "Only the group that this name means", schema: {type: string}}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give. Only with name", schema: {type: boolean}}
       responses:
         "200":
           description: In order of their names
@@ -612,9 +647,9 @@ paths:
       summary: Make a group, or (update) give one another policy. A group /NAME or ACCOUNT/NAME holds users, any other holds accounts
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
-        - {name: update, in: query, allowEmptyValue: true, schema: {type: string}}
+        - {name: update, in: query, allowEmptyValue: true, description: "Replace the policy of an existing group", schema: {type: boolean}}
       requestBody:
-        description: The policy; empty for none
+        description: "The policy; empty for none"
         content: {application/json: {schema: {type: object}}}
       responses:
         "200": {$ref: "#/components/responses/GroupChanged"}
@@ -655,10 +690,10 @@ paths:
       tags: [users]
       summary: Access keys of a user, without secrets
       parameters:
-        - {name: user, in: query, description: "NAME, ACCOUNT/NAME or root", schema: {type: string}}
-        - {name: all, in: query, allowEmptyValue: true, description: The keys of all users, schema: {type: string}}
+        - {name: user, in: query, description: "NAME, ACCOUNT/NAME or root. It must come alone", schema: {type: string}}
+        - {name: all, in: query, allowEmptyValue: true, description: "The keys of all users. It must come alone", schema: {type: boolean}}
         - {name: removal, in: query, description: "List no key, but the notices that the removal of this one would give", schema: {type: string}}
-        - {name: own, in: query, allowEmptyValue: true, description: "The keys of the person who signed in; needs no permission", schema: {type: string}}
+        - {name: own, in: query, allowEmptyValue: true, description: "The keys of the person who signed in; needs no permission", schema: {type: boolean}}
       responses:
         "200":
           description: Root's configured keys are included only once they are rotated
@@ -688,7 +723,7 @@ paths:
       tags: [users]
       summary: Create a key for a user, or (rotate) the successor of a key
       parameters:
-        - {name: own, in: query, allowEmptyValue: true, description: "In place of name: the person who signed in", schema: {type: string}}
+        - {name: own, in: query, allowEmptyValue: true, description: "The key is for the person who signed in", schema: {type: boolean}}
       requestBody:
         required: true
         content:
@@ -697,13 +732,13 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                name: {type: string, description: "NAME, ACCOUNT/NAME or root"}
-                access_key: {type: string, description: Random if it is left out}
+                name: {type: string, description: "NAME, ACCOUNT/NAME or root. Not with own or rotate"}
+                access_key: {type: string, description: "Random if it is left out"}
                 secret_key: {type: string}
-                key_policy: {type: string, description: "An IAM policy, as text, that narrows the key"}
+                key_policy: {type: string, description: "An IAM policy, as text, that narrows the key. Not with rotate"}
                 expires: {type: string, description: "Such as 90d or 2030-06-01T00:00:00Z"}
-                rotate: {type: string, description: "In place of name and key_policy: the key to replace"}
-                old_for: {type: string, description: "How long that key stays valid; 7d if it is left out"}
+                rotate: {type: string, minLength: 1, description: "The key to replace"}
+                old_for: {type: string, description: "How long that key stays valid; 7d if it is left out. Only with rotate"}
       responses:
         "200":
           description: The secret is shown this once
@@ -715,7 +750,7 @@ paths:
       summary: Remove a key
       parameters:
         - {name: access_key, in: query, required: true, schema: {type: string}}
-        - {name: own, in: query, allowEmptyValue: true, description: It is a key of the person who signed in, schema: {type: string}}
+        - {name: own, in: query, allowEmptyValue: true, description: "It is a key of the person who signed in", schema: {type: boolean}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "404": {$ref: "#/components/responses/Error"}
@@ -762,18 +797,14 @@ paths:
       summary: Make, rotate, disable or enable one
       parameters:
         - {name: name, in: query, schema: {type: string}}
-        - {name: create, in: query, allowEmptyValue: true, schema: {type: string}}
-        - {name: rotate, in: query, allowEmptyValue: true, schema: {type: string}}
-        - {name: disable, in: query, allowEmptyValue: true, schema: {type: string}}
-        - {name: enable, in: query, allowEmptyValue: true, schema: {type: string}}
-        - {name: root, in: query, allowEmptyValue: true, schema: {type: string},
-           description: 'alone: another root key in place of the one that wraps them'}
-        - {name: accept-loss, in: query, schema: {type: boolean},
-           description: 'With root: replace a lost root key although something was encrypted with it'}
-        - {name: save-root, in: query, allowEmptyValue: true, schema: {type: string},
-           description: 'Alone: write the root key to DATA/master.key again, on every server'}
-        - {name: confirm-root, in: query, allowEmptyValue: true, schema: {type: string},
-           description: 'Alone: note that the operator keeps a copy of the present root key'}
+        - {name: create, in: query, allowEmptyValue: true, description: "Nothing but name may come with it", schema: {type: boolean}}
+        - {name: rotate, in: query, allowEmptyValue: true, description: "Nothing but name may come with it", schema: {type: boolean}}
+        - {name: disable, in: query, allowEmptyValue: true, description: "Nothing but name may come with it", schema: {type: boolean}}
+        - {name: enable, in: query, allowEmptyValue: true, description: "Nothing but name may come with it", schema: {type: boolean}}
+        - {name: root, in: query, allowEmptyValue: true, description: "Replace the root key, which wraps the master keys. Nothing but accept-loss may come with it", schema: {type: boolean}}
+        - {name: accept-loss, in: query, description: "Replace a lost root key although something was encrypted with it. Only with root", schema: {type: boolean}}
+        - {name: save-root, in: query, allowEmptyValue: true, description: "Write the root key to DATA/master.key again, on every server. It must come alone", schema: {type: boolean}}
+        - {name: confirm-root, in: query, allowEmptyValue: true, description: "Note that the operator keeps a copy of the present root key. It must come alone", schema: {type: boolean}}
       responses:
         "200":
           description: number is of the newest
@@ -810,14 +841,15 @@ paths:
           application/json:
             schema:
               type: object
+              additionalProperties: false
               required: [name, url]
               properties:
-                name: {type: string, maxLength: 64}
-                url: {type: string, maxLength: 1024, description: "An HTTP endpoint or a message broker: docs/operate/EVENTS.md"}
-                secret: {type: string, minLength: 16, maxLength: 256, description: "Signs the messages; without it one that is there keeps its own"}
-                password: {type: string, maxLength: 1024, description: "For a broker. If omitted, it is kept while scheme, user and hosts stay the same; an empty one removes it"}
-                users: {type: string, maxLength: 4096, description: "Who may send events to it (docs/reference/ACCESS.md), separated by commas, or *. If omitted, an existing target keeps its users"}
-                room: {type: integer, minimum: 1, maximum: 10000000, default: 100000}
+                name: {type: string}
+                url: {type: string, description: "An HTTP endpoint or a message broker: docs/operate/EVENTS.md"}
+                secret: {type: string, minLength: 16, maxLength: 256, description: "It signs the messages. Without it, an existing target keeps its own"}
+                password: {type: string, description: "For a broker. If omitted, it is kept while scheme, user and hosts stay the same; an empty one removes it"}
+                users: {type: string, description: "Who may send events to it (docs/reference/ACCESS.md), separated by commas, or *. If omitted, an existing target keeps its users"}
+                room: {type: [integer, "null"], minimum: 1, maximum: 10000000, default: 100000, description: "The size of its queue"}
       responses:
         "200":
           description: secret is that which a new target got, and is told once; else it is empty
@@ -845,8 +877,8 @@ paths:
       tags: [buckets]
       summary: Up to 1,000 events that a target has refused as invalid
       parameters:
-        - {name: after, in: query, description: The next of the previous page, schema: {type: string}}
         - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: after, in: query, description: "The next of the previous page", schema: {type: string}}
       responses:
         "200":
           description: "docs/operate/EVENTS.md"
@@ -879,7 +911,7 @@ paths:
       summary: Queue refused events again
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
-        - {name: id, in: query, required: true, schema: {type: string}, description: "An event's id, or all"}
+        - {name: id, in: query, required: true, description: "An event's id, or all", schema: {type: string}}
       responses:
         "200":
           description: The number of events
@@ -897,7 +929,7 @@ paths:
       summary: Drop refused events
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
-        - {name: id, in: query, required: true, schema: {type: string}, description: "An event's id, or all"}
+        - {name: id, in: query, required: true, description: "An event's id, or all", schema: {type: string}}
       responses:
         "200":
           description: The number of events
@@ -929,10 +961,37 @@ paths:
       tags: [users]
       summary: Add a provider without contacting it, or change its settings
       parameters:
-        - {name: provider, in: query, description: "The name or issuer of the one to change; an empty text removes a setting", schema: {type: string}}
+        - {name: provider, in: query, description: "The name or issuer of the one to change. An empty text in the body removes a setting. `godwit provider --help` explains the settings. Not with sign_out", schema: {type: string}}
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/ProviderSettings"}}}
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                name: {type: string}
+                url: {type: string, description: "The issuer, or ldaps://HOST or ldap://HOST"}
+                ca: {type: string, description: "Certificates in PEM form"}
+                timeout_ms: {type: integer, minimum: 0}
+                clients: {type: array, items: {type: string}}
+                client_secret: {type: string}
+                jwks: {type: string, description: "A key set or its URL"}
+                hosts: {type: string, description: "Other hosts of the keys and the token endpoint, separated by commas"}
+                policy_claim: {type: string}
+                scopes: {type: string}
+                console: {type: boolean}
+                starttls: {type: boolean}
+                base: {type: string}
+                bind_dn: {type: string}
+                bind_password: {type: string, description: "It must be given again with a new url"}
+                user_filter: {type: string}
+                group_base: {type: string}
+                nested: {type: boolean}
+                keys: {type: boolean, description: "Its people may create access keys for themselves"}
+                recheck_ms: {type: integer, minimum: 0}
+                sign_out: {type: string, minLength: 1, description: "End the sessions of the person with this login name or subject. Only with provider. Nothing but provider may come with it"}
+                provider: {type: string, description: "Its name or issuer. Only with sign_out"}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/Error"}
@@ -943,7 +1002,7 @@ paths:
       tags: [users]
       summary: Remove a provider, and end the sessions that its rules gave
       parameters:
-        - {name: provider, in: query, required: true, description: Its name or issuer, schema: {type: string}}
+        - {name: provider, in: query, required: true, description: "Its name or issuer", schema: {type: string}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "404": {$ref: "#/components/responses/Error"}
@@ -957,9 +1016,13 @@ paths:
         content:
           application/json:
             schema:
-              allOf:
-                - {$ref: "#/components/schemas/ProviderRule"}
-                - {required: [provider], properties: {provider: {type: string}}}
+              type: object
+              additionalProperties: false
+              required: [provider, match, policies]
+              properties:
+                provider: {type: string, description: "Its name or issuer"}
+                match: {type: string, description: "CLAIM=VALUE; for a directory, group=DN or user=DN"}
+                policies: {type: array, items: {type: string, minLength: 1}, description: "An empty list removes the rule"}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/Error"}
@@ -975,11 +1038,12 @@ paths:
           application/json:
             schema:
               type: object
+              additionalProperties: false
               properties:
-                provider: {type: string, description: Needed without a token}
-                token: {type: string, maxLength: 20000}
-                user: {type: string, description: A login name}
-                password: {type: string}
+                provider: {type: [string, "null"], description: "It is needed without a token"}
+                token: {type: string, description: "Nothing but provider may come with it"}
+                user: {type: [string, "null"], description: "A login name"}
+                password: {type: string, description: "Only with user"}
       responses:
         "200":
           description: The checks that passed, and what the rules give
@@ -1031,18 +1095,18 @@ paths:
           application/json:
             schema:
               type: object
+              additionalProperties: false
               required: [name]
-              description: A new remote needs url, access_key and secret. An existing one keeps what is not named.
               properties:
-                name: {type: string, maxLength: 63}
-                url: {type: string, maxLength: 1024}
-                region: {type: string, maxLength: 63}
-                access_key: {type: string, maxLength: 128}
-                secret: {type: string, maxLength: 128}
-                users: {type: string, maxLength: 4096, description: "Who may replicate to it (docs/reference/ACCESS.md), separated by commas, or *"}
-                accept: {type: string, description: "What may be lost in a store other than Godwit or MinIO: ids,times"}
-                assume: {type: string, enum: ["", literal-keys], description: "What to assume where it cannot be tested"}
-                ca: {type: string, description: "The only CA certificates to trust for it, as PEM of up to 32 KiB. Empty: the system's. Absent: as before"}
+                name: {type: string, minLength: 1, maxLength: 63, description: "A new remote needs url, access_key and secret. An existing one keeps what is not named"}
+                url: {type: string}
+                region: {type: string}
+                access_key: {type: string}
+                secret: {type: string}
+                users: {type: string, description: "Who may replicate to it (docs/reference/ACCESS.md), separated by commas, or *"}
+                accept: {type: [string, "null"], description: "What may be lost in a store other than Godwit or MinIO: ids,times"}
+                assume: {type: string, description: "What to assume where it cannot be tested: literal-keys, or nothing"}
+                ca: {type: string, description: "The only CA certificates to trust for it, as PEM of up to 32 KiB. If it is empty, the system's are trusted"}
       responses:
         "200":
           description: The remote is stored
@@ -1071,10 +1135,11 @@ paths:
           application/json:
             schema:
               type: object
+              additionalProperties: false
               required: [name, ca]
               properties:
-                name: {type: string, maxLength: 63}
-                ca: {type: string, description: "As PEM of up to 32 KiB. Empty: trust the system's CAs"}
+                name: {type: string}
+                ca: {type: string, description: "As PEM of up to 32 KiB. If it is empty, the system's CAs are trusted"}
       responses:
         "200":
           description: The CA is stored
@@ -1091,7 +1156,7 @@ paths:
       summary: Take the store that answers at a remote's address, and check the remote's links
       description: "docs/operate/REMOTES.md. The remote of a site cannot be accepted."
       parameters:
-        - {name: name, in: query, required: true, description: "Of the remote", schema: {type: string}}
+        - {name: name, in: query, required: true, schema: {type: string}}
       responses:
         "200":
           description: The store and its buckets are the remote's now
@@ -1109,7 +1174,7 @@ paths:
       description: It uses the remote's access key. For a site of a site group only root may.
       parameters:
         - {name: name, in: query, required: true, description: "Of the remote", schema: {type: string}}
-        - {$ref: "#/components/parameters/bucket"}
+        - {name: bucket, in: query, required: true, schema: {type: string}}
         - {name: lock, in: query, description: "Give a new bucket Object Lock", schema: {type: boolean}}
       responses:
         "200":
@@ -1193,16 +1258,16 @@ paths:
         unless its moves show that.
       parameters:
         - {name: action, in: query, required: true, schema: {type: string, enum: [start, catch-up, cutover, switch, prove, end, keep-key, record]}}
-        - {name: stage, in: query, description: "record: the stage, as in Migration. An earlier one than the recorded changes nothing", schema: {type: string, enum: [open, proved, complete]}}
         - {name: remote, in: query, required: true, schema: {type: string}}
-        - {name: bucket, in: query, description: "Required, except for keep-key and record", schema: {type: string}}
-        - {name: force, in: query, description: "start: the caller has copied the settings again; switch: even if versions fail or settings have changed; prove: accept this store's side of conflicts; end: without a last pass", schema: {type: boolean}}
-        - {name: rate, in: query, description: "start: the bytes a second that fetching and proofs may read; 0: any. Without it, the rate stays", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
-        - {name: all, in: query, description: "start: all buckets of the remote are being moved, so a new one stops the switch", schema: {type: boolean}}
-        - {name: rules, in: query, description: "start: sets copies_rules", schema: {type: boolean}}
-        - {name: no_events, in: query, description: "start: sets no_events", schema: {type: boolean}}
-        - {name: left_out, in: query, description: "start: a line for each setting that the caller has not copied", schema: {type: string}}
-        - {name: bytes, in: query, description: "prove: compare all bytes too", schema: {type: boolean}}
+        - {name: stage, in: query, description: "As in Migration. An earlier one than the recorded changes nothing. Only with action=record", schema: {type: string, enum: [open, proved, complete]}}
+        - {name: bucket, in: query, description: "Every other action needs it. Not with action=keep-key or action=record", schema: {type: string}}
+        - {name: force, in: query, description: "start: the caller has copied the settings again; switch: even if versions fail or settings have changed; prove: accept this store's side of conflicts; end: without a last pass. Not with action=keep-key or action=record", schema: {type: boolean}}
+        - {name: rate, in: query, description: "The bytes a second that fetching and proofs may read; 0 means any. Without it, the rate stays. Only with action=start", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
+        - {name: all, in: query, allowEmptyValue: true, description: "start: all buckets of the remote are being moved, so a new one stops the switch. Not with action=keep-key or action=record", schema: {type: boolean}}
+        - {name: rules, in: query, allowEmptyValue: true, description: "start: sets copies_rules. Not with action=keep-key or action=record", schema: {type: boolean}}
+        - {name: no_events, in: query, allowEmptyValue: true, description: "Sets no_events. Only with action=start", schema: {type: boolean}}
+        - {name: left_out, in: query, description: "start: a line for each setting that the caller has not copied. Not with action=keep-key or action=record", schema: {type: string}}
+        - {name: bytes, in: query, allowEmptyValue: true, description: "prove: compare all bytes too. Not with action=keep-key or action=record", schema: {type: boolean}}
       responses:
         "200":
           description: It is recorded
@@ -1235,14 +1300,14 @@ paths:
       tags: [buckets]
       summary: The buckets of a remote, or one setting of one of them
       parameters:
-        - {name: remote, in: query, required: true, schema: {type: string}}
-        - {name: bucket, in: query, schema: {type: string}}
-        - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication, quota, acl, publicAccessBlock, ownershipControls, logging, inventory, uploads, rules]}}
-        - {name: space, in: query, description: "In place of setting: measure the space that the move of the bucket needs here", schema: {type: boolean}}
-        - {name: count, in: query, description: "In place of setting: compare MinIO's own count of the bucket's objects with the last pass of its move", schema: {type: boolean}}
-        - {name: list, in: query, description: "In place of bucket: the document is another Godwit's answer to GET /-/LIST", schema: {type: string, enum: [usage, erasures, devices, devices/groups]}}
-        - {name: after, in: query, description: "With list: where its page begins", schema: {type: string}}
-        - {name: id, in: query, description: "With list: one erasure, and the versions that it waits for", schema: {type: integer}}
+        - {name: remote, in: query, description: "It is required, except with count", schema: {type: string}}
+        - {name: bucket, in: query, description: "Only with setting or space or count", schema: {type: string}}
+        - {name: setting, in: query, description: "Only with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication, quota, acl, publicAccessBlock, ownershipControls, logging, inventory, uploads, rules]}}
+        - {name: space, in: query, allowEmptyValue: true, description: "Measure the space that the move of the bucket needs here. Nothing but remote or bucket may come with it", schema: {type: boolean}}
+        - {name: count, in: query, allowEmptyValue: true, description: "Compare MinIO's own count of the bucket's objects with the last pass of its move. Nothing but remote or bucket may come with it", schema: {type: boolean}}
+        - {name: list, in: query, description: "The document is another Godwit's answer to GET /-/LIST. Not with bucket", schema: {type: string, enum: [usage, erasures, devices, "devices/groups"]}}
+        - {name: after, in: query, description: "Where its page begins. Only with list=erasures or list=devices", schema: {type: string}}
+        - {name: id, in: query, description: "One erasure, and the versions that it waits for. Only with list=erasures", schema: {type: integer, minimum: 1}}
       responses:
         "200":
           description: With space it has needed_bytes, and with count it has late and counted_ms. Without bucket and list it has buckets, and otherwise document
@@ -1293,14 +1358,14 @@ paths:
       summary: Add a class, or reopen it and change its settings
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
-        - {name: ec, in: query, schema: {type: string}, description: "An erasure code, K+M or K+L+G"}
-        - {name: drives, in: query, schema: {type: string}, description: "A label of drives, which the class reserves; otherwise zones, separated by commas"}
-        - {name: remote, in: query, schema: {type: string}, description: "Instead of ec and drives"}
-        - {name: bucket, in: query, schema: {type: string}, description: "The remote's bucket"}
-        - {name: keep, in: query, schema: {type: string}, description: "How long unused data stays at the remote; default 7d"}
-        - {name: read-max, in: query, schema: {type: string}, description: "The size that each server may read in a day; default 0, no limit"}
-        - {name: check-every, in: query, schema: {type: string}, description: "Time between comparisons with the remote; default 7d"}
-        - {name: piece-bytes, in: query, schema: {type: string}, description: "A power of two from 1MiB to 4GiB; default 128MiB"}
+        - {name: ec, in: query, description: "An erasure code, K+M or K+L+G", schema: {type: string}}
+        - {name: drives, in: query, description: "A label of drives, which the class reserves; otherwise zones, separated by commas", schema: {type: string}}
+        - {name: remote, in: query, description: "Instead of ec and drives", schema: {type: string}}
+        - {name: bucket, in: query, description: "The remote's bucket", schema: {type: string}}
+        - {name: keep, in: query, description: "How long unused data stays at the remote; default 7d", schema: {type: string}}
+        - {name: read-max, in: query, description: "The size that each server may read in a day; default 0, no limit", schema: {type: string}}
+        - {name: check-every, in: query, description: "The time between comparisons with the remote; default 7d", schema: {type: string}}
+        - {name: piece-bytes, in: query, description: "A power of two from 1MiB to 4GiB; default 128MiB", schema: {type: string}}
       responses:
         "200":
           description: It is done
@@ -1329,7 +1394,10 @@ paths:
       summary: Close a class and move its objects out in the background
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
-        - {name: keep, in: query, schema: {type: string}, description: "How long unused data stays at the remote; default 7d"}
+        - {name: keep, in: query, description: "How long unused data stays at the remote; default 7d", schema: {type: string}}
+        - {name: read-max, in: query, description: "The size that each server may read in a day; default 0, no limit", schema: {type: string}}
+        - {name: check-every, in: query, description: "The time between comparisons with the remote; default 7d", schema: {type: string}}
+        - {name: piece-bytes, in: query, description: "A power of two from 1MiB to 4GiB; default 128MiB", schema: {type: string}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/Error"}
@@ -1358,7 +1426,7 @@ paths:
       tags: [buckets]
       summary: The sites of this cluster's group, and how far they agree
       parameters:
-        - {name: alone, in: query, description: "Report only on this cluster", schema: {type: boolean}}
+        - {name: alone, in: query, allowEmptyValue: true, description: "Report only on this cluster", schema: {type: boolean}}
       responses:
         "200":
           description: "docs/operate/SITES.md"
@@ -1393,22 +1461,24 @@ paths:
       summary: Join the site group of another cluster, or change this site's address; only root may
       parameters:
         - {name: share-rules, in: query, description: "Experimental: the sites also share their buckets' rules", schema: {type: boolean}}
-        - {name: erasures_timeout_ms, in: query, description: "How long a site that returns may look for what the group has erased", schema: {type: integer, default: 15000}}
+        - {name: erasures_timeout_ms, in: query, description: "How long a site that returns may look for what the group has erased", schema: {type: integer, minimum: 0, maximum: 86400000, default: 15000}}
+        - {name: report, in: query, deprecated: true, allowEmptyValue: true, description: "It has no effect", schema: {type: boolean}}
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
+              additionalProperties: false
               required: [url, region, access_key, secret, own_url]
               properties:
-                url: {type: string, maxLength: 1024}
-                region: {type: string, maxLength: 63}
-                access_key: {type: string, maxLength: 128, description: "Of root at the other cluster"}
-                secret: {type: string, maxLength: 128}
-                own_url: {type: string, maxLength: 1024, description: "Where the other sites reach this cluster"}
-                ca: {type: string, description: "The CA certificates for url, as PEM. Default: the system's"}
-                own_ca: {type: string, description: "The same for own_url. Default: the CA of --tls auto if it fits, or else the system's"}
+                url: {type: string, minLength: 1, maxLength: 1024}
+                region: {type: string, minLength: 1, maxLength: 63}
+                access_key: {type: string, minLength: 1, maxLength: 128, description: "Of root at the other cluster"}
+                secret: {type: string, minLength: 1, maxLength: 128}
+                own_url: {type: string, minLength: 1, maxLength: 1024, description: "Where the other sites reach this cluster"}
+                ca: {type: [string, "null"], description: "The CA certificates for url, as PEM. Default: the system's"}
+                own_ca: {type: [string, "null"], description: "The same for own_url. Default: the CA of --tls auto if it fits, or else the system's"}
       responses:
         "200":
           description: "docs/operate/SITES.md"
@@ -1426,7 +1496,7 @@ paths:
       tags: [buckets]
       summary: Take a site out of the group; only root may
       parameters:
-        - {name: id, in: query, description: "Default: this cluster", schema: {type: string}}
+        - {name: id, in: query, description: "Default: this cluster", schema: {type: string, minLength: 1}}
         - {name: force, in: query, description: "Even if a site is behind or unreachable", schema: {type: boolean}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
@@ -1470,9 +1540,9 @@ paths:
         - {name: selector, in: query, description: "1 version, 2 key, 3 prefix, 4 subject, 5 device", schema: {type: integer, minimum: 1, maximum: 5}}
         - {name: key, in: query, schema: {type: string}}
         - {name: selection, in: query, description: "Its digest, as in a device's orders; absent for an export", schema: {type: string}}
-        - {name: ca, in: query, description: "The fingerprint of a CA's key. It asks instead for the unfinished erasures of that CA's device, whose prefix is in key.", schema: {type: string}}
-        - {name: number, in: query, description: "Of that device", schema: {type: integer, minimum: 0}}
-        - {name: enrolled, in: query, description: "It asks instead for the bucket's devices that have reported since their enrolment", schema: {type: string}}
+        - {name: ca, in: query, description: "The fingerprint of a CA's key. It asks instead for the unfinished erasures of that CA's device, whose prefix is in key. Nothing but bucket or device or key or number may come with it", schema: {type: string}}
+        - {name: number, in: query, description: "Of that device. Only with ca", schema: {type: integer, minimum: 0}}
+        - {name: enrolled, in: query, allowEmptyValue: true, description: "Ask instead for the bucket's devices that have reported since their enrolment. Nothing but bucket may come with it", schema: {type: boolean}}
       responses:
         "200":
           description: "As in the member left of an erasure"
@@ -1497,7 +1567,8 @@ paths:
       tags: [buckets]
       summary: "Between sites: everything that the group shares, with secret keys"
       parameters:
-        - {name: stored, in: query, description: "For a site of the group that catches up, and not for a join", schema: {type: boolean}}
+        - {name: stored, in: query, allowEmptyValue: true, description: "For a site of the group that catches up, and not for a join", schema: {type: boolean}}
+        - {name: rules, in: query, deprecated: true, allowEmptyValue: true, description: "It has no effect", schema: {type: boolean}}
       responses:
         "200":
           description: "docs/internals/WIRE.md"
@@ -1509,9 +1580,8 @@ paths:
       tags: [buckets]
       summary: "Between sites: changed items"
       requestBody:
-        required: true
-        content:
-          application/octet-stream: {}
+        description: "See docs/internals/WIRE.md"
+        content: {application/octet-stream: {}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/Error"}
@@ -1521,11 +1591,10 @@ paths:
       tags: [buckets]
       summary: "Between sites: accept the key of a cluster that joins"
       parameters:
-        - {name: bucket, in: query, description: "Instead say which of its versions are erased, in binary; see docs/internals/WIRE.md", schema: {type: string}}
+        - {name: bucket, in: query, description: "Instead say which of its versions are erased", schema: {type: string}}
       requestBody:
-        required: true
-        content:
-          application/octet-stream: {}
+        description: "See docs/internals/WIRE.md"
+        content: {application/octet-stream: {}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/Error"}
@@ -1580,15 +1649,15 @@ paths:
       tags: [audit]
       summary: Entries of the log, a line each; or (state) its settings
       parameters:
-        - {name: state, in: query, allowEmptyValue: true, schema: {type: string}}
-        - {name: sign, in: query, allowEmptyValue: true, description: "With state: sign the last entry first", schema: {type: string}}
-        - {name: account, in: query, description: "With state: a name to look up", schema: {type: string}}
-        - {name: verify, in: query, description: "With state: check one page on the way to the checkpoint with this number", schema: {type: integer}}
-        - {name: resume, in: query, description: "With verify: that member of the previous answer", schema: {type: string}}
-        - {name: rotated, in: query, allowEmptyValue: true, description: "With verify: accept up to 16 signing keys", schema: {type: string}}
-        - {name: after, in: query, description: "Behind this number; without it from the head on", schema: {type: integer}}
-        - {name: since, in: query, description: "From the last checkpoint before this time on, ms", schema: {type: integer}}
-        - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 5000, default: 1000}}
+        - {name: state, in: query, allowEmptyValue: true, description: "Show the log's state instead of its lines", schema: {type: boolean}}
+        - {name: sign, in: query, allowEmptyValue: true, description: "Sign the last entry first. Only with state. Nothing but state may come with it", schema: {type: boolean}}
+        - {name: account, in: query, description: "A name to look up. Only with state. Nothing but state may come with it", schema: {type: string}}
+        - {name: verify, in: query, description: "Check one page on the way to the checkpoint with this number. Only with state", schema: {type: integer, minimum: 1}}
+        - {name: resume, in: query, description: "That member of the previous answer. Only with verify", schema: {type: string}}
+        - {name: rotated, in: query, allowEmptyValue: true, description: "Accept up to 16 signing keys. Only with verify", schema: {type: boolean}}
+        - {name: after, in: query, description: "Behind this number; without it, from the head on. Not with state or since", schema: {type: integer, minimum: 0}}
+        - {name: since, in: query, description: "From the last checkpoint before this time on, in milliseconds. Not with state", schema: {type: integer, minimum: 0}}
+        - {name: max, in: query, description: "The entries of a page. Only with verify or without state", schema: {type: integer, minimum: 1, maximum: 5000, default: 1000}}
       responses:
         "200":
           description: What is hashed and signed stands in meta/tables/audit/audit_entry.h
@@ -1600,10 +1669,10 @@ paths:
       tags: [audit]
       summary: What is told and how long it is kept; or (checkpoint) sign the last entry
       parameters:
-        - {name: level, in: query, schema: {enum: [none, denied, writes, all]}}
-        - {name: keys, in: query, schema: {enum: [plain, hashed]}}
-        - {name: keep_ms, in: query, description: "0: for ever", schema: {type: integer}}
-        - {name: checkpoint, in: query, allowEmptyValue: true, schema: {type: string}}
+        - {name: level, in: query, schema: {type: string, enum: [none, denied, writes, all]}}
+        - {name: keys, in: query, schema: {type: string, enum: [plain, hashed]}}
+        - {name: keep_ms, in: query, description: "0 means for ever", schema: {type: integer, minimum: 0}}
+        - {name: checkpoint, in: query, allowEmptyValue: true, description: "Sign the last entry", schema: {type: boolean}}
       responses:
         "200":
           description: The number of the entry that was signed, or nothing
@@ -1620,9 +1689,9 @@ paths:
       tags: [buckets]
       summary: The policy of a bucket; with a key, what it means for its versions
       parameters:
-        - {$ref: "#/components/parameters/bucket"}
-        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give", schema: {type: string}}
-        - {name: key, in: query, schema: {type: string}}
+        - {name: bucket, in: query, required: true, schema: {type: string}}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give", schema: {type: boolean}}
+        - {name: key, in: query, description: "Say what the policy means for each version of this key", schema: {type: string}}
       responses:
         "200":
           description: The document (docs/policy.schema.json) or null; or the versions
@@ -1643,13 +1712,13 @@ paths:
       tags: [buckets]
       summary: Let a policy hold for the bucket that it names
       parameters:
-        - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would mean. godwit:AdminPolicy is enough for that, but then versions are listed and counted only for a caller who may list them", schema: {type: string}}
-        - {name: after, in: query, description: "Of a dry run: only more of what it lists, by the next of the answer before", schema: {type: string}}
-        - {$ref: "#/components/parameters/slice"}
-        - {$ref: "#/components/parameters/slice-after"}
+        - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would mean. godwit:AdminPolicy is enough for that, but then versions are listed and counted only for a caller who may list them", schema: {type: boolean}}
+        - {name: after, in: query, description: "The next of the previous answer, to get only more of what it lists. Only with dry-run", schema: {type: string}}
+        - {name: slice, in: query, description: "Look at so many versions, and at the rest of the last one's key. Any counts are then of these. Unless the answer's slice_next is empty, more follow. Only with dry-run", schema: {type: integer, minimum: 1}}
+        - {name: slice-after, in: query, description: "The slice_next of the previous answer. Only with dry-run", schema: {type: string, maxLength: 1024}}
       requestBody:
-        content:
-          application/json: {schema: {type: object, description: "docs/policy.schema.json"}}
+        description: "docs/policy.schema.json"
+        content: {application/json: {schema: {type: object}}}
       responses:
         "200":
           description: Nothing, or what a dry run found
@@ -1675,7 +1744,7 @@ paths:
       tags: [buckets]
       summary: The bucket has no policy any more
       parameters:
-        - {$ref: "#/components/parameters/bucket"}
+        - {name: bucket, in: query, required: true, schema: {type: string}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "412": {$ref: "#/components/responses/Error"}
@@ -1685,11 +1754,11 @@ paths:
       tags: [erasures]
       summary: What was asked to be erased for ever, and how far it is
       parameters:
-        - {name: id, in: query, schema: {type: integer}}
-        - {name: left, in: query, description: "With an id: say what it has not reached. The value all scans the bucket", schema: {enum: [devices, all]}}
-        - {name: replicas, in: query, description: "With the id of a finished erasure: ask the bucket's remotes, as for a receipt", schema: {type: string}}
-        - {name: after, in: query, schema: {type: integer}}
-        - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: id, in: query, description: "Only this one. Not with after or max", schema: {type: integer, minimum: 1}}
+        - {name: left, in: query, description: "Say what it has not reached. The value all scans the bucket. Only with id", schema: {type: string, enum: [devices, all]}}
+        - {name: replicas, in: query, allowEmptyValue: true, description: "If it is finished, ask the bucket's remotes, as for a receipt. Only with id", schema: {type: boolean}}
+        - {name: after, in: query, schema: {type: integer, minimum: 0}}
+        - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
       responses:
         "200":
           description: By number
@@ -1739,23 +1808,23 @@ paths:
       operationId: AdminErase
       tags: [erasures]
       summary: Erase by key, prefix, metadata or device
-      description: A bucket and one of key (with version), prefix, field with value, subject, and device; or start alone. It is refused if one of them has two values, or if it or hide-older is given only in another spelling, such as versionId.
+      description: A bucket and one of key (with version), prefix, field with value, subject, and device; or start alone.
       parameters:
-        - {name: start, in: query, description: "The id of a finished erasure whose start_ms is not 0: remove its traces now", schema: {type: integer, minimum: 1}}
-        - {name: bucket, in: query, schema: {type: string}}
-        - {name: key, in: query, schema: {type: string}}
-        - {name: version, in: query, schema: {type: string}}
-        - {name: hide-older, in: query, allowEmptyValue: true, description: "With version: let no older version become current", schema: {type: string}}
-        - {name: prefix, in: query, schema: {type: string}}
-        - {name: field, in: query, description: "a name of metadata", schema: {type: string}}
-        - {name: value, in: query, description: "With field, and only with it. An empty value selects the objects whose field is empty", schema: {type: string}}
-        - {name: subject, in: query, description: "a value of the metadata that the bucket's policy names", schema: {type: string}}
-        - {name: device, in: query, schema: {type: string}}
-        - {name: reason, in: query, schema: {type: string}}
-        - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would be", schema: {type: string}}
-        - {name: names, in: query, description: "With dry-run: how many versions to name, if the caller has s3:ListBucketVersions", schema: {type: integer, minimum: 0, maximum: 1000}}
-        - {$ref: "#/components/parameters/slice"}
-        - {$ref: "#/components/parameters/slice-after"}
+        - {name: start, in: query, description: "The id of a finished erasure whose start_ms is not 0: remove its traces now. It must come alone", schema: {type: integer, minimum: 1}}
+        - {name: bucket, in: query, schema: {type: string, maxLength: 63}}
+        - {name: key, in: query, schema: {type: string, maxLength: 1024}}
+        - {name: version, in: query, description: "Only with key", schema: {type: string}}
+        - {name: hide-older, in: query, allowEmptyValue: true, description: "Let no older version become current. Only with version or without key", schema: {type: boolean}}
+        - {name: prefix, in: query, schema: {type: string, maxLength: 1024}}
+        - {name: field, in: query, description: "A name of metadata", schema: {type: string, maxLength: 128}}
+        - {name: value, in: query, description: "It belongs to field. An empty value selects the objects whose field is empty", schema: {type: string, maxLength: 1024}}
+        - {name: subject, in: query, description: "A value of the metadata that the bucket's policy names", schema: {type: string, minLength: 1, maxLength: 1024}}
+        - {name: device, in: query, schema: {type: string, maxLength: 1024}}
+        - {name: reason, in: query, schema: {type: string, maxLength: 1024}}
+        - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would erase", schema: {type: boolean}}
+        - {name: names, in: query, description: "How many versions to name, if the caller has s3:ListBucketVersions. Only with dry-run", schema: {type: integer, minimum: 0, maximum: 1000}}
+        - {name: slice, in: query, description: "Look at so many versions, and at the rest of the last one's key. Any counts are then of these. Unless the answer's slice_next is empty, more follow. Only with dry-run", schema: {type: integer, minimum: 1}}
+        - {name: slice-after, in: query, description: "The slice_next of the previous answer. Only with dry-run", schema: {type: string, maxLength: 1024}}
       responses:
         "200":
           description: Its number, or what a dry run found; it counts keys as if no copy had them
@@ -1782,7 +1851,7 @@ paths:
       tags: [erasures]
       summary: Cancel one that is not done
       parameters:
-        - {name: id, in: query, required: true, schema: {type: integer}}
+        - {name: id, in: query, required: true, schema: {type: integer, minimum: 1}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "412": {$ref: "#/components/responses/Error"}
@@ -1792,7 +1861,7 @@ paths:
       tags: [erasures]
       summary: The signed receipt; without an id the key that signs
       parameters:
-        - {name: id, in: query, schema: {type: integer}}
+        - {name: id, in: query, description: "Without it, the answer has only the public key", schema: {type: integer, minimum: 1}}
       responses:
         "200":
           description: >-
@@ -1815,11 +1884,11 @@ paths:
       summary: The versions whose metadata names a person
       description: A page may be empty and yet have a next one.
       parameters:
-        - {$ref: "#/components/parameters/bucket"}
+        - {name: bucket, in: query, required: true, schema: {type: string, maxLength: 63}}
         - {name: value, in: query, required: true, schema: {type: string}}
         - {name: field, in: query, description: "A name of metadata; by default the subject of the bucket's policy", schema: {type: string}}
-        - {name: prefix, in: query, schema: {type: string}}
-        - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: prefix, in: query, schema: {type: string, maxLength: 1024}}
+        - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
         - {name: continuation-token, in: query, description: "The member next of the previous page", schema: {type: string}}
       responses:
         "200":
@@ -1851,10 +1920,10 @@ paths:
       tags: [devices]
       summary: Devices, by name
       parameters:
-        - {name: name, in: query, description: "This one alone", schema: {type: string}}
+        - {name: name, in: query, description: "Only this one. Not with after", schema: {type: string}}
         - {name: group, in: query, description: "Only the devices of this group", schema: {type: string}}
         - {name: after, in: query, schema: {type: string}}
-        - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
       responses:
         "200":
           description: With what each reported last
@@ -1872,28 +1941,28 @@ paths:
       tags: [devices]
       summary: Let in a device, or enrol one anew
       parameters:
-        - {name: new, in: query, description: "Refuse a name that exists, with 412", schema: {type: boolean}}
+        - {name: new, in: query, allowEmptyValue: true, description: "Refuse a name that exists, with 412", schema: {type: boolean}}
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
-              required: [name]
               additionalProperties: false
+              required: [name]
               properties:
                 name: {type: string}
                 group: {type: string, description: "Without a bucket, the group's defaults apply"}
                 sealed_prefix: {type: string, description: "With the defaults of a group that seals names: the group's prefix, the device's sealed name and /"}
+                expires_ms: {type: integer, minimum: 1, maximum: 31536000000, default: 3600000, description: "How long the code is valid"}
                 bucket: {type: string}
-                prefix: {type: string}
-                seal: {enum: [end-to-end, age, cluster]}
-                names: {type: boolean}
+                prefix: {type: string, description: "A group's must not be empty, and each device's name and / are added to it"}
+                seal: {type: string, description: "end-to-end, age or cluster"}
+                names: {type: boolean, description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}
                 read: {type: boolean}
-                write_only: {type: boolean, description: "No deletions. The bucket needs versioning"}
-                merge: {type: object, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
-                expires_ms: {type: integer}
-                recipients: {type: array, maxItems: 7, description: "One at least, but with the seal cluster none", items: {type: string, pattern: "^age1"}}
+                write_only: {type: boolean, description: "Allow no deletions. The bucket needs versioning"}
+                recipients: {type: array, items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}
+                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A group's must not be empty, and each device's name and / are added to it"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
       responses:
         "200":
           description: The code is shown this once
@@ -1936,10 +2005,9 @@ paths:
       parameters:
         - {name: name, in: query, description: "Give one of name, group and all", schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
-        - {name: all, in: query, schema: {enum: ["true"]}}
+        - {name: all, in: query, schema: {type: boolean}}
       requestBody:
-        required: true
-        description: 'The whole policy, or {"merge": PATCH} with a JSON Merge Patch (RFC 7396) of it'
+        description: "The whole policy, or {\"merge\": PATCH} with a JSON Merge Patch (RFC 7396) of it"
         content: {application/json: {schema: {type: object}}}
       responses:
         "200":
@@ -1961,7 +2029,7 @@ paths:
       summary: Move a device into a group, or out of its group
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
-        - {name: group, in: query, schema: {type: string}}
+        - {name: group, in: query, description: "Without one, the device leaves its group", schema: {type: string}}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         "404": {$ref: "#/components/responses/Error"}
@@ -1977,13 +2045,14 @@ paths:
           application/json:
             schema:
               type: object
+              additionalProperties: false
               required: [since_ms, until_ms]
               properties:
                 device: {type: string, description: "Give one of device and group"}
                 group: {type: string}
-                since_ms: {type: integer, minimum: 0}
-                until_ms: {type: integer, minimum: 1}
-                prefix: {type: string, description: "It follows the device's own. With sealed names, it must be that of a keep rule"}
+                since_ms: {type: integer, minimum: 0, maximum: 253402300799999}
+                until_ms: {type: integer, minimum: 0, maximum: 253402300799999}
+                prefix: {type: string, maxLength: 128, description: "It follows the device's own. With sealed names, it must be that of a keep rule"}
                 urgent: {type: boolean, description: "Ignore budgets, hours and metered links"}
                 uncertain: {type: boolean, description: "Also take objects with an unknown or unconfirmed date that may belong to the period"}
                 again: {type: boolean, description: "Also send objects that were delivered before"}
@@ -1997,11 +2066,11 @@ paths:
       tags: [devices]
       summary: List requests and triggers, newest first, or show one
       parameters:
-        - {name: id, in: query, description: "Show this one; after and max then apply to its devices", schema: {type: string}}
+        - {name: id, in: query, description: "Show this one; after and max then apply to its devices. Not with device or group", schema: {type: string}}
         - {name: device, in: query, description: "Those in which this device takes part", schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
         - {name: after, in: query, description: "The member next of the previous answer", schema: {type: string}}
-        - {name: max, in: query, description: "0 only with id", schema: {type: integer, minimum: 0, maximum: 1000, default: 100}}
+        - {name: max, in: query, description: "It may be 0 only with id", schema: {type: integer, minimum: 0, maximum: 1000, default: 100}}
       responses:
         "200":
           description: In a list, the request to a group has no devices but the one that was asked about
@@ -2069,17 +2138,18 @@ paths:
           application/json:
             schema:
               type: object
+              additionalProperties: false
               required: [name]
               properties:
                 name: {type: string}
                 bucket: {type: string}
-                prefix: {type: string, description: "Must not be empty. Each device's name and / are added"}
-                names: {type: boolean, description: "Devices seal the names of objects. The prefix must then be sealed, and end in /"}
-                seal: {enum: [end-to-end, age, cluster]}
+                prefix: {type: string, description: "A group's must not be empty, and each device's name and / are added to it"}
+                seal: {type: string, description: "end-to-end, age or cluster"}
+                names: {type: boolean, description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}
                 read: {type: boolean}
-                write_only: {type: boolean, description: "No deletions. The bucket needs versioning"}
-                merge: {type: object, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
-                recipients: {type: array, maxItems: 7, items: {type: string, pattern: "^age1"}}
+                write_only: {type: boolean, description: "Allow no deletions. The bucket needs versioning"}
+                recipients: {type: array, items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}
+                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A group's must not be empty, and each device's name and / are added to it"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
     delete:
@@ -2099,9 +2169,9 @@ paths:
       summary: Replace the group's enrolment code by a new one for up to limit devices
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
-        - {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 1000000, default: 1}}
+        - {name: limit, in: query, description: "How many devices it may enrol", schema: {type: integer, minimum: 0, maximum: 1000000, default: 1}}
         - {name: names, in: query, description: "Must be true if the group seals names, to say that the caller appends their key to the code", schema: {type: boolean}}
-        - {name: expires_ms, in: query, description: "How long it is valid", schema: {type: integer}}
+        - {name: expires_ms, in: query, description: "How long the code is valid", schema: {type: integer, minimum: 1, maximum: 31536000000, default: 3600000}}
       responses:
         "200":
           description: The code is shown only once
@@ -2138,9 +2208,9 @@ paths:
       summary: The newest parcel of a group, and which enrolled device has what
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
-        - {name: device, in: query, description: "List only this device", schema: {type: string}}
+        - {name: device, in: query, description: "List only this device. Not with after", schema: {type: string}}
         - {name: after, in: query, schema: {type: string}}
-        - {name: max, in: query, schema: {type: integer, minimum: 0, maximum: 1000}}
+        - {name: max, in: query, schema: {type: integer, minimum: 0, maximum: 1000, default: 1000}}
       responses:
         "200":
           description: Until a parcel is sent, it is absent and no device is listed
@@ -2159,10 +2229,10 @@ paths:
       summary: Offer a parcel to a share of a group's devices
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
-        - {name: share, in: query, required: true, schema: {type: integer, minimum: 0, maximum: 100}}
+        - {name: share, in: query, required: true, description: "Percent", schema: {type: integer, minimum: 0, maximum: 100}}
         - {name: sha256, in: query, description: "Of the parcel. Without it, the newest offer is repeated", schema: {type: string}}
-        - {name: bucket, in: query, schema: {type: string}}
-        - {name: prefix, in: query, description: "Precedes the SHA-256 in the keys of the parcel and its files", schema: {type: string}}
+        - {name: bucket, in: query, description: "Only with sha256", schema: {type: string}}
+        - {name: prefix, in: query, description: "It precedes the SHA-256 in the keys of the parcel and its files. Only with sha256", schema: {type: string}}
         - {name: previous, in: query, description: "The SHA-256 that the newest parcel must have, or none", schema: {type: string}}
       responses:
         "200": {description: "It is offered", content: {application/json: {schema: {type: object}}}}
@@ -2283,30 +2353,6 @@ components:
       name: Authorization
       description: AWS4-HMAC-SHA256, as for S3; or the X-Amz- parameters of a presigned link
     certificate: {type: mutualTLS}
-  parameters:
-    bucket: {name: bucket, in: query, required: true, schema: {type: string}}
-    action: {name: action, in: query, required: true, schema: {enum: [drain, resume, remove, forecast]}}
-    force: {name: force, in: query, description: "remove what is lost for ever", schema: {enum: ["true"]}}
-    slice: {name: slice, in: query, description: "With dry-run: look at so many versions, and at the rest of the last one's key. The counts are then of these. Unless the answer's slice_next is empty, more follow", schema: {type: integer, minimum: 1}}
-    slice-after: {name: slice-after, in: query, description: "With slice: the slice_next of the answer before", schema: {type: string}}
-  requestBodies:
-    User:
-      required: true
-      content:
-        application/json:
-          schema:
-            type: object
-            required: [name]
-            additionalProperties: false
-            properties:
-              name: {type: string, maxLength: 64}
-              policy: {type: string, description: "An IAM policy, as text"}
-              account: {type: string, description: "Create the user within this account, such as root"}
-              kind: {enum: [tenant, colleague], description: "Of an account. The default is colleague. With update, it changes the kind and keeps the policy."}
-              attach: {type: string, description: "With account or update: managed or ready-made policies, separated by commas"}
-              detach: {type: string, description: "With update: names or ARNs of attached policies, separated by commas. An update with attach or detach keeps the user's own policy unless it has the member policy."}
-              access_key: {type: string, description: "A fresh one when none is said. An update changes no key, and is refused if it has nothing but a key and would remove a policy"}
-              secret_key: {type: string}
   responses:
     Text: {description: "A line or more", content: {text/plain: {}}}
     Changed:

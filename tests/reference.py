@@ -3,8 +3,8 @@
 
 usage: tests/reference.py [BUILD]
 
-Run it after you change an option, a help text, a metric, a condition key, a limit, a feature's level, or
-a command or table of the catalogue, and after you add a round of trials or a review.
+Run it after you change an option, a help text, a metric, a condition key, a limit, a feature's level, the inputs
+of an admin route, or a command or table of the catalogue, and after you add a round of trials or a review.
 """
 import glob
 import json
@@ -20,6 +20,7 @@ from collections.abc import Iterator
 import reference_catalogue
 import reference_levels
 import reference_limits
+import reference_openapi
 import reference_reviews
 import reference_trials
 from rig.access import key_table
@@ -285,6 +286,7 @@ def main() -> None:
                                  reference_levels.PAGE: maturity_page(),
                                  "bench/results/trials.md": trials_page(),
                                  "bench/results/reviews.md": reviews_page(),
+                                 reference_openapi.PAGE: reference_openapi.page(),
                                  "docs/reference/CAPACITY.md": capacity_page(),
                                  "docs/reference/MINIO.md": minio_page(),
                                  "docs/reference/ACCESS.md": access_page()}

@@ -131,9 +131,9 @@ static int check_asked(const struct options *o, const struct cli_target *t,
             "empty");
     }
     if (o->hide_older && o->version == NULL && ways == 0) {
-        warnings_show(
-            "without --version-id, every version of the key is "
-            "erased, and --hide-older changes nothing");
+        return err_set(err, ERR_BAD_INPUT,
+                       "--hide-older: requires --version-id; without that, "
+                       "every version of the key would be erased");
     }
     return 0;
 }

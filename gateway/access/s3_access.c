@@ -13,6 +13,7 @@
 #include "gateway/access/s3_grants.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/access/users/own_keys.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/pace.h"
 #include "gateway/http/request.h"
@@ -512,8 +513,7 @@ static bool may_follow_own_fetches(struct request *r, const char *action)
  * handler decides what it tells of the objects. */
 static bool may_review_policy(struct request *r)
 {
-    return r->op == S3_OP_AdminPolicyPut &&
-           request_param(r, "dry-run") != NULL &&
+    return r->op == S3_OP_AdminPolicyPut && admin_boolean(r, "dry-run") &&
            s3_may_administer(r, "godwit:AdminPolicy");
 }
 

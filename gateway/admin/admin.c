@@ -13,6 +13,7 @@
 #include "cluster/cluster.h"
 #include "erasure/geometry.h"
 #include "gateway/edge/fleet_state.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "gateway/serve/http.h"
 #include "meta/format.h"
@@ -276,7 +277,7 @@ void admin_status_json(struct store *store, const struct health *health,
 
 int admin_status(struct request *r, struct err *err)
 {
-    const char *span = request_param(r, "history");
+    const char *span = admin_param(r, "history");
     struct health health;
 
     health_take(r->store, &health);

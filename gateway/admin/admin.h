@@ -1,6 +1,7 @@
 /* admin.h: what the files of the admin API share.
  *
- * The handler of an admin route (gateway/http/admin_routes.h) runs on a worker.
+ * The handler of an admin route (gateway/http/admin_routes.h) runs on a worker,
+ * and reads its request with gateway/http/admin_input.h.
  * It writes the members of its answer to r->json, and returns 0. What it leaves
  * open is closed for it. If it returns an ERR_* code, the client gets the reply
  * of reply_err instead, and nothing of what was written.
@@ -58,20 +59,8 @@ bool admin_begin_server(struct json_writer *w, const struct topic_answer *a);
 /* Replies with r->reply_body, which is not JSON, and returns 0. */
 int admin_reply_raw(struct request *r, const char *content_type);
 
-struct admin_member {
-    const char *name;  /* NULL ends a list */
-    const char **text; /* NULL if the handler reads it from r->body */
-};
-
-/* Points each @text to the string or number in r->body, and leaves it as it is
- * if the member is missing. Returns ERR_BAD_INPUT for a member that is not
- * listed or has another type. If *@text is a default and not NULL, null counts
- * as missing; otherwise null could mean "keep" as well as "remove". */
-int admin_read_body(const struct request *r, const struct admin_member *members,
-                    struct err *err);
-/* Reads ?slice and ?slice-after of a dry run. Returns false if an error reply
- * was sent. */
-bool admin_read_slice(struct request *r, struct key_slice *out);
+/* Reads the parameters of slice_inputs.h. */
+struct key_slice admin_read_slice(const struct request *r);
 /* Tells a request that asked for a slice where the next one begins. */
 void admin_write_slice(struct request *r, const struct key_slice *s);
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
@@ -10,7 +11,8 @@
 #include "cluster/topics.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/admin/admin.h"
-#include "gateway/admin/admin_query.h"
+#include "gateway/http/admin_input.h"
+#include "gateway/http/admin_row.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "store/identity/access.h"
@@ -65,19 +67,42 @@ static int parse_body(struct request *r, struct json_tree **tree,
                : err_set(err, ERR_BAD_INPUT, "body: must be a JSON object");
 }
 
+static int run(struct request *r, struct json_tree **tree, struct err *err)
+{
+    const struct admin_row *row = admin_input_row(r);
+
+    /* The route's flags decide whether the body is gathered. */
+    CHECK(s3_op_has(r->op, ROUTE_JSON) == (row->members != nullptr));
+    CHECK(!s3_op_has(r->op, ROUTE_BODY) || row->document != nullptr);
+    if (!may_run(r)) {
+        return ADMIN_REPLIED;
+    }
+    if (r->content_length > 0 && !s3_op_has(r->op, ROUTE_JSON | ROUTE_BODY)) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "body: this route takes none; its parameters belong in the query");
+    }
+    if (row->members != nullptr && parse_body(r, tree, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    const struct admin_given given = {r->params, r->param_count, r->body};
+
+    if (admin_row_validate(row, &given, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    return s3_operation(r->op)->admin(r, err);
+}
+
 void admin_dispatch(struct request *r)
 {
     struct buf answer = {0};
     struct noticed_answer a = {.json = json_write_start(&answer)};
     struct json_tree *tree = NULL;
     struct err err = {{0}};
-    int rc = may_run(r) ? admin_query_check_dry_run(r, &err) : ADMIN_REPLIED;
 
     r->json = &a.json;
-    if (rc == 0 && s3_op_has(r->op, ROUTE_JSON)) {
-        rc = parse_body(r, &tree, &err);
-    }
-    rc = rc == 0 ? s3_operation(r->op)->admin(r, &err) : rc;
+    int rc = run(r, &tree, &err);
+
     if (r->status == 0 && rc == 0) {
         notices_finish(&a);
         buf_append(&r->reply_body, answer.data, answer.len);
@@ -94,15 +119,10 @@ void admin_dispatch(struct request *r)
 
 /* ---- the request ---- */
 
-bool admin_read_slice(struct request *r, struct key_slice *out)
+struct key_slice admin_read_slice(const struct request *r)
 {
-    *out = (struct key_slice){.after = request_param(r, "slice-after")};
-    if (out->after != NULL && strlen(out->after) > META_KEY_MAX) {
-        return reply_refuse(r, S3_InvalidArgument,
-                            "slice-after: is longer than %d bytes",
-                            META_KEY_MAX);
-    }
-    return request_param_u64(r, "slice", 0, 1, INT64_MAX, &out->versions);
+    return (struct key_slice){.after = admin_param(r, "slice-after"),
+                              .versions = admin_number(r, "slice")};
 }
 
 void admin_write_slice(struct request *r, const struct key_slice *s)
@@ -110,29 +130,6 @@ void admin_write_slice(struct request *r, const struct key_slice *s)
     if (s->versions > 0) {
         json_write_text(r->json, "slice_next", key_slice_next(s));
     }
-}
-
-int admin_read_body(const struct request *r, const struct admin_member *members,
-                    struct err *err)
-{
-    for (const struct json_node *n = r->body->first; n != NULL; n = n->next) {
-        const struct admin_member *m = members;
-        while (m->name != NULL && strcmp(m->name, n->name) != 0) {
-            m++;
-        }
-        if (m->name == NULL) {
-            return err_set(err, ERR_BAD_INPUT, "body: %.64s is not known",
-                           n->name);
-        }
-        if (m->text == NULL || (n->kind == JSON_NULL && *m->text != NULL)) {
-            continue;
-        }
-        if (n->kind != JSON_STRING && n->kind != JSON_NUMBER) {
-            return err_set(err, ERR_BAD_INPUT, "%s: must be a string", m->name);
-        }
-        *m->text = n->text;
-    }
-    return 0;
 }
 
 /* ---- the reply ---- */

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
@@ -9,7 +10,7 @@
 #include "crypto/digest.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_access.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import_item.h"
 #include "policy/iam_check.h"
@@ -30,42 +31,19 @@ static const struct kind {
     {"root-key", "godwit:AdminKeyPut", true, import_root_key},
 };
 
-static int take_member(struct import_item *item, const struct json_node *m,
-                       struct err *err)
-{
-    const struct {
-        const char *name, **text;
-    } texts[] = {
-        {"name", &item->name},         {"source", &item->source},
-        {"policy", &item->policy},     {"secret_key", &item->secret_key},
-        {"user", &item->user},         {"expires", &item->expires},
-        {"removed", &item->if_removed}};
-
-    for (size_t i = 0; i < COUNT(texts); i++) {
-        if (strcmp(m->name, texts[i].name) == 0 && m->kind == JSON_STRING) {
-            *texts[i].text = m->text;
-            return 0;
-        }
-    }
-    if (strcmp(m->name, "groups") == 0 && m->kind == JSON_ARRAY) {
-        item->groups = m;
-        return 0;
-    }
-    return err_set(err, ERR_BAD_INPUT,
-                   "body: %.64s is not known, or has the wrong type", m->name);
-}
-
 static int read_item(struct import_item *item, const struct kind *kind,
                      struct err *err)
 {
-    item->name = item->source = item->policy = "";
-    item->secret_key = item->user = item->expires = item->if_removed = "";
-    for (const struct json_node *m = item->r->body->first; m != NULL;
-         m = m->next) {
-        if (take_member(item, m, err) != 0) {
-            return ERR_BAD_INPUT;
-        }
-    }
+    const struct request *r = item->r;
+
+    item->name = admin_member_text(r, "name", "");
+    item->source = admin_member_text(r, "source", "");
+    item->policy = admin_member_text(r, "policy", "");
+    item->secret_key = admin_member_text(r, "secret_key", "");
+    item->user = admin_member_text(r, "user", "");
+    item->expires = admin_member_text(r, "expires", "");
+    item->if_removed = admin_member_text(r, "removed", "");
+    item->groups = admin_member(r, "groups");
     if (item->name[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT, "name: is missing");
     }
@@ -122,10 +100,10 @@ static int import_as(struct request *r, const struct kind *kind,
     static const char *const changes[] = {"none", "created", "updated",
                                           "revoked"};
     struct import_item item = {.r = r,
-                               .parts = request_param(r, "parts"),
-                               .compare = request_param(r, "compare"),
-                               .revoked = admin_switch_is_on(r, "revoke"),
-                               .check = admin_switch_is_given(r, "check")};
+                               .parts = admin_param(r, "parts"),
+                               .compare = admin_param(r, "compare"),
+                               .revoked = admin_boolean(r, "revoke"),
+                               .check = admin_boolean(r, "check")};
     int rc = read_item(&item, kind, err);
 
     if (rc == 0) {
@@ -151,11 +129,11 @@ static int import_as(struct request *r, const struct kind *kind,
 
 int import_request(struct request *r, struct err *err)
 {
-    for (size_t i = 0; i < COUNT(kinds); i++) {
-        if (strcmp(request_param_text(r, "import"), kinds[i].name) == 0) {
-            return import_as(r, &kinds[i], err);
-        }
+    const struct kind *kind = kinds;
+
+    while (strcmp(admin_param_text(r, "import"), kind->name) != 0) {
+        kind++;
+        CHECK(kind < kinds + COUNT(kinds)); /* the route's row has no other */
     }
-    return err_set(err, ERR_BAD_INPUT,
-                   "import: must be group, policy, user, key or root-key");
+    return import_as(r, kind, err);
 }

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "gateway/access/users/removed_imports.h"
 #include "gateway/access/users/user_keys.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import_item.h"
 #include "meta/tables/users/command_user.h"
@@ -120,9 +121,9 @@ static bool add_label(char **label, const char *text)
 
 static bool add_labels(const struct import_item *item, struct key_terms *terms)
 {
-    bool named = add_label(&terms->name, request_param(item->r, "label"));
+    bool named = add_label(&terms->name, admin_param(item->r, "label"));
     bool described =
-        add_label(&terms->description, request_param(item->r, "description"));
+        add_label(&terms->description, admin_param(item->r, "description"));
 
     return named || described;
 }

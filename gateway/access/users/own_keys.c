@@ -3,13 +3,14 @@
 #include "base/err.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/users/identities.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "store/identity/person_keys.h"
 #include "store/identity/session.h"
 
 bool own_keys_are_asked(const struct request *r)
 {
-    return s3_op_has(r->op, ROUTE_OWN_KEYS) && request_param(r, "own") != NULL;
+    return s3_op_has(r->op, ROUTE_OWN_KEYS) && admin_boolean(r, "own");
 }
 
 int own_keys_check(const struct request *r, struct err *err)

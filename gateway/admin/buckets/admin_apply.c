@@ -22,7 +22,7 @@
 #include "gateway/access/users/user_policies.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/rule_retention.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_class.h"
@@ -56,7 +56,7 @@ static int judge_birth(struct request *r, struct err *err)
     int rc = site_state_read(r->store, false, &group, err);
 
     if (rc == 0 && site_versions_new_buckets(&group) &&
-        (request_param(r, "unversioned") != NULL ||
+        (admin_boolean(r, "unversioned") ||
          json_at(r->body, "policy.residency.data") != NULL)) {
         rc =
             err_set(err, ERR_PRECONDITION,
@@ -131,7 +131,7 @@ static void put_unknown(void *json, const struct principal_unknown *unknown)
 
 static void put_unknown_principals(struct request *r)
 {
-    const struct json_node *policy = json_at(r->body, "bucket_policy");
+    const struct json_node *policy = admin_member(r, "bucket_policy");
     struct principals all = {.store = r->store};
 
     json_write_array(r->json, "unknown_principals");
@@ -146,7 +146,7 @@ static void put_unknown_principals(struct request *r)
 /* Only the store knows its storage classes and its --upload-expiry. */
 static int judge_lifecycle(struct request *r, struct err *err)
 {
-    const struct json_node *n = json_at(r->body, rules_json_lifecycle.sub);
+    const struct json_node *n = admin_member(r, rules_json_lifecycle.sub);
     struct buf rules = {0};
     int rc =
         n != NULL ? rules_json_read(&rules_json_lifecycle, n, &rules, err) : 0;
@@ -167,7 +167,7 @@ static int judge_lifecycle(struct request *r, struct err *err)
 
 static int judge_bucket(struct request *r, const char *name, struct err *err)
 {
-    const char *compression = request_param(r, "compression");
+    const char *compression = admin_param(r, "compression");
     struct meta_bucket b = {.owner = NULL};
     int rc = meta_bucket_get(r->store->meta, name, &b, err);
     bool compress;
@@ -191,8 +191,8 @@ static int judge_bucket(struct request *r, const char *name, struct err *err)
     if (rc == 0 && compression != NULL && strcmp(compression, "default") != 0) {
         rc = bucket_compression_parse(compression, &compress, err);
     }
-    rc = rc == 0 ? admin_policy_judge(r, &b, request_param(r, "ec"),
-                                      json_at(r->body, "policy"), err)
+    rc = rc == 0 ? admin_policy_judge(r, &b, admin_param(r, "ec"),
+                                      admin_member(r, "policy"), err)
                  : rc;
     meta_bucket_free(&b);
     return rc;
@@ -202,15 +202,9 @@ static int retain_versions(struct request *r, const char *name, struct err *err)
 {
     struct store_policy *present = NULL, *next = NULL;
     struct meta_bucket b = {.owner = NULL};
-    struct key_slice slice;
+    struct key_slice slice = admin_read_slice(r);
     int rc;
 
-    if (request_param(r, "check") != NULL) {
-        return err_set(err, ERR_BAD_INPUT, "give either retain or check");
-    }
-    if (!admin_read_slice(r, &slice)) {
-        return ADMIN_REPLIED;
-    }
     if (store_policy_read(r->body->raw, r->body->raw_len, &next, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "policy");
     }
@@ -356,16 +350,14 @@ static void warn_of_namesake(struct item *it)
 
 static int apply_user(struct request *r, const char *name, struct err *err)
 {
-    struct item it = {.r = r, .writes = !admin_switch_is_given(r, "check")};
-    const struct json_node *policy = json_at(r->body, "policy");
+    struct item it = {.r = r, .writes = !admin_boolean(r, "check")};
+    const struct json_node *policy = admin_member(r, "policy");
     size_t i = 0;
     int rc = identities_row(&iam_users, "", name, it.row, err);
 
-    if (policy != NULL && policy->kind != JSON_STRING &&
-        policy->kind != JSON_NULL) {
-        notices_add(r,
-                    "policy was ignored; it must be a string with the text of "
-                    "the policy");
+    if (policy != NULL && policy->kind != JSON_STRING) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "policy: must be a string with the text of the policy");
     }
     rc = rc == 0 ? meta_user_spelling(r->store->meta, false, it.row, err) : rc;
     if (rc == 0 && strcmp(it.row + 1, name) != 0) {
@@ -394,22 +386,22 @@ static int apply_user(struct request *r, const char *name, struct err *err)
  * user or with a failure, even if this request itself has changed nothing. */
 static enum request_spreading spreading_of_user(struct request *r, int rc)
 {
-    if (request_param(r, "check") != NULL) {
+    if (admin_boolean(r, "check")) {
         return SPREADING_IF_CHANGED;
     }
-    return rc == 0 && request_param(r, "more") != NULL ? SPREADING_LATER
-                                                       : SPREADING_NOW;
+    return rc == 0 && admin_boolean(r, "more") ? SPREADING_LATER
+                                               : SPREADING_NOW;
 }
 
 int admin_apply(struct request *r, struct err *err)
 {
-    const char *bucket = request_param(r, "bucket");
+    const char *bucket = admin_param(r, "bucket");
     int rc;
 
     if (bucket == NULL) {
-        rc = apply_user(r, request_param_text(r, "user"), err);
+        rc = apply_user(r, admin_param_text(r, "user"), err);
         r->spreading = spreading_of_user(r, rc);
-    } else if (admin_switch_is_given(r, "retain")) {
+    } else if (admin_boolean(r, "retain")) {
         rc = retain_versions(r, bucket, err);
     } else {
         rc = judge_bucket(r, bucket, err);

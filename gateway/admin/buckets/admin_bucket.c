@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/policy_notices.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
@@ -24,10 +25,7 @@
 static int get_bucket(struct request *r, struct meta_bucket *out,
                       struct err *err)
 {
-    const char *name = request_param(r, "bucket");
-
-    return name != NULL ? meta_bucket_get(r->store->meta, name, out, err)
-                        : err_set(err, ERR_BAD_INPUT, "which bucket?");
+    return meta_bucket_get(r->store->meta, admin_param(r, "bucket"), out, err);
 }
 
 static void progress_json(struct json_writer *w,
@@ -273,8 +271,8 @@ static int propose_setting(struct request *r, const char *bucket,
 
 int admin_bucket_set(struct request *r, struct err *err)
 {
-    const char *compression = request_param(r, "compression");
-    const char *ec = request_param(r, "ec");
+    const char *compression = admin_param(r, "compression");
+    const char *ec = admin_param(r, "ec");
     struct meta_bucket bucket = {0};
     int rc = get_bucket(r, &bucket, err);
 

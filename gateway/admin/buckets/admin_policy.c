@@ -23,7 +23,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/policy_notices.h"
 #include "gateway/edge/device_policy.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
@@ -47,13 +47,6 @@
 
 /* Versions that an answer names, and the others of the last one's key. */
 #define LISTED_MAX 100
-
-static int get_bucket(struct request *r, const char *name,
-                      struct meta_bucket *out, struct err *err)
-{
-    return name != NULL ? meta_bucket_get(r->store->meta, name, out, err)
-                        : err_set(err, ERR_BAD_INPUT, "bucket: which one?");
-}
 
 static const char *name_of(const struct store_rule *rule)
 {
@@ -339,16 +332,17 @@ static int explain(struct request *r, const struct meta_bucket *bucket,
 
 int admin_policy(struct request *r, struct err *err)
 {
-    const char *key = request_param(r, "key");
+    const char *key = admin_param(r, "key");
     struct meta_bucket bucket = {.owner = NULL};
     const struct meta_config *c = &bucket.config[META_CONFIG_STORE_POLICY];
-    int rc = get_bucket(r, request_param(r, "bucket"), &bucket, err);
+    int rc =
+        meta_bucket_get(r->store->meta, admin_param(r, "bucket"), &bucket, err);
 
     if (rc != 0) {
         return rc;
     }
     json_write_text(r->json, "bucket", bucket.name);
-    if (request_param(r, "removal") != NULL) {
+    if (admin_boolean(r, "removal")) {
         policy_notices(r, &bucket, NULL);
     }
     if (key != NULL) {
@@ -545,12 +539,10 @@ static int dry_run(struct request *r, const struct meta_bucket *bucket,
     struct store_policy *old;
     struct report p = {.request = r,
                        .bucket = bucket->name,
-                       .after = request_param(r, "after"),
+                       .after = admin_param(r, "after"),
+                       .slice = admin_read_slice(r),
                        .now_ms = meta_clock_ms(r->store->meta)};
 
-    if (!admin_read_slice(r, &p.slice)) {
-        return ADMIN_REPLIED;
-    }
     old = policy_of_bucket(bucket);
     json_write_text(r->json, "bucket", bucket->name);
     json_write_bool(r->json, "locks",
@@ -631,8 +623,8 @@ int admin_policy_put(struct request *r, struct err *err)
     if (store_policy_read(text->data, text->len, &policy, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "policy");
     }
-    rc = get_bucket(r, policy->bucket, &bucket, err);
-    if (rc == 0 && admin_switch_is_given(r, "dry-run")) {
+    rc = meta_bucket_get(r->store->meta, policy->bucket, &bucket, err);
+    if (rc == 0 && admin_boolean(r, "dry-run")) {
         rc = dry_run(r, &bucket, policy, err);
     } else if (rc == 0) {
         rc = put(r, &bucket, policy, err);
@@ -722,7 +714,8 @@ int admin_policy_judge(struct request *r, struct meta_bucket *b, const char *ec,
 int admin_policy_remove(struct request *r, struct err *err)
 {
     struct meta_bucket bucket = {.owner = NULL};
-    int rc = get_bucket(r, request_param(r, "bucket"), &bucket, err);
+    int rc =
+        meta_bucket_get(r->store->meta, admin_param(r, "bucket"), &bucket, err);
 
     if (rc != 0) {
         return rc;

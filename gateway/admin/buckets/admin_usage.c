@@ -7,6 +7,7 @@
 #include "base/json/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/usage_report.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/usage/command_usage.h"
 #include "meta/tables/usage/meta_limit.h"
@@ -182,8 +183,8 @@ void admin_usage_metrics(struct store *store, struct buf *b)
 static int read_subject(struct request *r, char subject[META_SUBJECT_MAX + 1],
                         struct err *err)
 {
-    const char *bucket = request_param(r, "bucket");
-    const char *account = request_param(r, "account");
+    const char *bucket = admin_param(r, "bucket");
+    const char *account = admin_param(r, "account");
     const char *why = NULL, *owner;
 
     if ((bucket == NULL) == (account == NULL)) {
@@ -209,11 +210,7 @@ static bool read_values(struct request *r, uint64_t value[META_LIMIT_KINDS])
     bool any = false;
 
     for (int k = 0; k < META_LIMIT_KINDS; k++) {
-        if (!request_param_u64(r, meta_limit_names[k], META_LIMIT_KEEP, 0,
-                               k == META_LIMIT_WARN ? 100 : META_UNLIMITED - 1,
-                               &value[k])) {
-            return false;
-        }
+        value[k] = admin_number_or(r, meta_limit_names[k], META_LIMIT_KEEP);
         any = any || value[k] != META_LIMIT_KEEP;
     }
     return any ||

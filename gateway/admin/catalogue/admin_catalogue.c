@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/backup/meta_backup.h"
 #include "meta/meta.h"
@@ -152,8 +153,8 @@ static int begin(struct store *store, struct meta_backup **out, struct err *err)
 
 int admin_catalogue(struct request *r, struct err *err)
 {
-    const char *mark = request_param(r, "confirm");
-    bool unconfirmed = request_param(r, "unconfirmed") != NULL;
+    const char *mark = admin_param(r, "confirm");
+    bool unconfirmed = admin_boolean(r, "unconfirmed");
     struct meta_backup *b = NULL;
     int rc;
 

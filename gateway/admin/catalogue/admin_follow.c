@@ -6,6 +6,7 @@
 #include "base/json/json_write.h"
 #include "gateway/access/s3_task.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/history/command_follow.h"
@@ -100,16 +101,13 @@ static void warn_of_residency(struct request *r)
 
 int admin_follow_set(struct request *r, struct err *err)
 {
-    const char *remote = request_param(r, "remote");
-    const char *path = request_param(r, "path");
+    const char *remote = admin_param(r, "remote");
+    const char *path = admin_param(r, "path");
     struct buf author = {0};
     char *url = NULL;
     struct follower_trial trial = {.is_shared = false};
     int rc;
 
-    if (remote == NULL || path == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "remote and path are required");
-    }
     s3_task_put_caller(r, &author);
     rc = follower_try(r->store, remote, path, &author, &url, &trial, err);
     if (trial.is_shared) {

@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "base/json/json_write.h"
 #include "gateway/admin/admin.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "meta/tables/history/command_doubt.h"
@@ -53,15 +53,12 @@ static int resume(struct request *r, enum standing was, enum standing will,
 int admin_catalogue_resume(struct request *r, struct err *err)
 {
     struct store *store = r->store;
-    bool drill = admin_switch_is_given(r, "drill");
-    bool live = admin_switch_is_on(r, "live");
+    bool drill = admin_boolean(r, "drill");
+    bool live = admin_boolean(r, "live");
     struct err why = {{0}};
     enum standing was;
     int rc;
 
-    if (drill && live) {
-        return err_set(err, ERR_BAD_INPUT, "drill: cannot be used with live");
-    }
     if (witness_refuses_changes(store->witness)) {
         return admin_refuse(
             r, S3_PreconditionFailed,
@@ -69,7 +66,7 @@ int admin_catalogue_resume(struct request *r, struct err *err)
             "ids again: put the newest one back, or stop the server and "
             "run godwit diagnose");
     }
-    if (!admin_switch_is_on(r, "force") && backups_are_searching(store)) {
+    if (!admin_boolean(r, "force") && backups_are_searching(store)) {
         return admin_refuse(
             r, S3_PreconditionFailed,
             "small objects are still being looked for among the kept "

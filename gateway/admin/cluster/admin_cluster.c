@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json/json_write.h"
@@ -15,7 +16,7 @@
 #include "erasure/map_label.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/command/command.h"
 #include "meta/tables/registry/meta_cluster.h"
@@ -28,10 +29,6 @@
 #include "store/repair/group_use.h"
 #include "store/repair/proof_state.h"
 #include "store/store.h"
-
-#define HOUR_S 3600
-#define EXPIRES_MAX_S (365 * 24 * HOUR_S)
-#define USES_MAX 1000
 
 /* ---- status ---- */
 
@@ -243,18 +240,15 @@ static int show_error(struct request *r, int rc, const struct err *err)
 int admin_token_create(struct request *r, struct err *err)
 {
     struct command_actor who;
-    uint64_t seconds, uses, expires_ms;
+    uint64_t seconds = admin_number(r, "expires");
+    uint64_t uses = admin_number(r, "uses"), expires_ms;
     char *token;
     int rc;
 
-    if (!request_param_u64(r, "expires", HOUR_S, 1, EXPIRES_MAX_S, &seconds) ||
-        !request_param_u64(r, "uses", 1, 1, USES_MAX, &uses)) {
-        return ADMIN_REPLIED;
-    }
     request_who(r, &who);
     expires_ms = clock_real_ms() + seconds * 1000;
     rc = cluster_token_create(r->store->cluster, expires_ms, (uint32_t)uses,
-                              request_param_text(r, "note"), &who, &token, err);
+                              admin_param_text(r, "note"), &who, &token, err);
     if (rc == 0) {
         json_write_text(r->json, "token", token);
         json_write_u64(r->json, "expires_ms", expires_ms);
@@ -290,7 +284,7 @@ int admin_tokens(struct request *r, struct err *err)
 
 int admin_token_revoke(struct request *r, struct err *err)
 {
-    const char *id = request_param_text(r, "id");
+    const char *id = admin_param_text(r, "id");
     struct command_actor who;
 
     request_who(r, &who);
@@ -302,9 +296,9 @@ int admin_token_revoke(struct request *r, struct err *err)
 
 static enum cluster_remove how_to_remove(struct request *r)
 {
-    return !admin_switch_is_true(r, "force")        ? CLUSTER_REMOVE_EMPTY
-           : admin_switch_is_true(r, "accept-loss") ? CLUSTER_REMOVE_LOSING
-                                                    : CLUSTER_REMOVE_GONE;
+    return !admin_boolean(r, "force")        ? CLUSTER_REMOVE_EMPTY
+           : admin_boolean(r, "accept-loss") ? CLUSTER_REMOVE_LOSING
+                                             : CLUSTER_REMOVE_GONE;
 }
 
 static bool doubts_global_parity(struct store *store)
@@ -373,7 +367,7 @@ static int remove_server(struct request *r, uint32_t server,
 static void warn_of_namesake(struct request *r, uint32_t server,
                              char warning[CLUSTER_WARNING_MAX])
 {
-    const char *text = request_param_text(r, "server");
+    const char *text = admin_param_text(r, "server");
     struct meta_registry registry = {0};
     size_t at = strlen(warning);
 
@@ -395,7 +389,7 @@ static void warn_of_namesake(struct request *r, uint32_t server,
 static int act(struct request *r, uint32_t server, uint16_t drive,
                struct err *err)
 {
-    const char *action = request_param_text(r, "action");
+    const char *action = admin_param_text(r, "action");
     bool drain = strcmp(action, "drain") == 0;
     char warning[CLUSTER_WARNING_MAX] = "";
     struct cluster *c = r->store->cluster;
@@ -407,15 +401,12 @@ static int act(struct request *r, uint32_t server, uint16_t drive,
         rc = forecast(r, server, drive, err);
     } else if (drain || strcmp(action, "resume") == 0) {
         rc = cluster_drain(c, server, drive, drain, &who, warning, err);
-    } else if (strcmp(action, "remove") == 0) {
+    } else {
         const struct cluster_proof proof = {group_use_disprove, r->store};
+        CHECK(strcmp(action, "remove") == 0); /* the last word of the row */
         rc = server != 0 ? remove_server(r, server, &proof, &who, err)
                          : cluster_remove_drive(c, drive, how_to_remove(r),
                                                 &proof, &who, err);
-    } else {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "action: \"%s\" is not drain, resume, remove or forecast",
-                     action);
     }
     if (rc == 0 && server != 0) {
         warn_of_namesake(r, server, warning);
@@ -428,7 +419,7 @@ int admin_server(struct request *r, struct err *err)
 {
     uint32_t server = 0;
     int rc = cluster_find_server(r->store->cluster,
-                                 request_param_text(r, "server"), &server, err);
+                                 admin_param_text(r, "server"), &server, err);
 
     return show_error(r, rc == 0 ? act(r, server, 0, err) : rc, err);
 }
@@ -481,7 +472,7 @@ static int act_alone(struct request *r, const char *action, uint16_t drive,
 /* What it needs of the server depends on the action. */
 int admin_drive(struct request *r, struct err *err)
 {
-    const char *action = request_param_text(r, "action");
+    const char *action = admin_param_text(r, "action");
     struct cluster *c = r->store->cluster;
     uint64_t id;
 
@@ -490,8 +481,10 @@ int admin_drive(struct request *r, struct err *err)
                    ? show_error(r, admin_label_drives(r, err), err)
                    : ADMIN_REPLIED;
     }
-    if (!request_param_u64(r, "drive", UINT16_MAX, 0, UINT16_MAX, &id)) {
-        return ADMIN_REPLIED;
+    if (!text_u64(admin_param(r, "drive"), &id) || id > UINT16_MAX) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "drive: must be an integer between 0 and %d",
+                       UINT16_MAX);
     }
     if (c == NULL && names_have(STRINGS("drain", "resume", "remove"), action)) {
         return admin_is_ready(r) ? act_alone(r, action, (uint16_t)id, err)

@@ -4,6 +4,7 @@
 #include "base/json/json_write.h"
 #include "cluster/cluster.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "meta/tables/classes/command_away.h"
@@ -168,17 +169,14 @@ static const char *kept_where(const struct meta_object *o)
 int admin_explain(struct request *r, struct err *err)
 {
     struct store *store = r->store;
-    const char *bucket = request_param(r, "bucket");
-    const char *key = request_param(r, "key");
+    const char *bucket = admin_param(r, "bucket");
+    const char *key = admin_param(r, "key");
     struct buf away = {0};
     struct explain x = {.r = r, .away.out = &away};
     struct json_writer *w = r->json;
     struct meta_object o = {0};
     int rc;
 
-    if (bucket == NULL || key == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "bucket and key are required");
-    }
     rc = meta_object_get(store->meta, bucket, key, true, &o, err);
     if (rc == 0 && store->cluster != NULL) {
         rc = cluster_follow_now(store->cluster, err);

@@ -8,7 +8,8 @@
 #include "base/json/json_write.h"
 #include "base/rng.h"
 #include "gateway/admin/admin.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/admin/cluster/admin_jobs.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "store/health/lateness.h"
 #include "store/jobs/job_request.h"
@@ -20,8 +21,6 @@
 #define WAIT_MS 10000
 #define LOOK_MIN_MS 2 /* between looks at a request; it doubles */
 #define LOOK_MAX_MS 250
-/* Every reader of JSON keeps such a number exact. */
-#define REQUEST_ID_MAX (((uint64_t)1 << 53) - 1)
 
 static const char *const places[] = {
     [JOB_EVERY_SERVER] = "every-server",
@@ -74,7 +73,7 @@ void admin_jobs_json(struct store *store, struct json_writer *w)
 /* Returns NULL, with a message in @err, if the request names no job. */
 static struct job *named_job(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    const char *name = admin_param_text(r, "name");
     struct job *job = jobs_find(r->store->jobs, name);
 
     if (job == NULL) {
@@ -85,14 +84,10 @@ static struct job *named_job(struct request *r, struct err *err)
 
 int admin_job(struct request *r, struct err *err)
 {
-    enum admin_switch paused = admin_switch_parse(request_param(r, "paused"));
     struct job *job = named_job(r, err);
 
     if (job == NULL) {
         return ERR_BAD_INPUT;
-    }
-    if (paused != ADMIN_SWITCH_TRUE && paused != ADMIN_SWITCH_FALSE) {
-        return err_set(err, ERR_BAD_INPUT, "paused: must be true or false");
     }
     if (job_kind(job)->always) {
         return err_set(
@@ -100,7 +95,7 @@ int admin_job(struct request *r, struct err *err)
             "name: %s cannot be paused, because requests depend on it",
             job_kind(job)->name);
     }
-    jobs_pause(r->store->jobs, job, paused == ADMIN_SWITCH_TRUE);
+    jobs_pause(r->store->jobs, job, admin_boolean(r, "paused"));
     return 0;
 }
 
@@ -125,19 +120,16 @@ static int await_round(struct store *store, const struct job_kind *kind,
 
 int admin_job_run(struct request *r, struct err *err)
 {
-    uint64_t wait_ms = admin_switch_is_true(r, "wait") ? WAIT_MS : 0;
+    uint64_t wait_ms = admin_boolean(r, "wait") ? WAIT_MS : 0;
     struct job *job = named_job(r, err);
     struct err why = {{0}};
     bool done = false;
-    uint64_t id;
+    uint64_t id =
+        admin_number_or(r, "request", 1 + rng_u64() % JOB_REQUEST_MAX);
     int rc;
 
     if (job == NULL) {
         return ERR_BAD_INPUT;
-    }
-    if (!request_param_u64(r, "request", 1 + rng_u64() % REQUEST_ID_MAX, 1,
-                           REQUEST_ID_MAX, &id)) {
-        return ADMIN_REPLIED;
     }
     rc = await_round(r->store, job_kind(job), id, wait_ms, &done, err);
     if (rc != 0) {

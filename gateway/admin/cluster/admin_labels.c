@@ -9,6 +9,7 @@
 #include "erasure/map_label.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "store/open/labels.h"
@@ -106,8 +107,8 @@ static void log_labels(struct request *r, const uint16_t *ids, size_t count,
 int admin_label_drives(struct request *r, struct err *err)
 {
     char warning[LABELS_WARNING_MAX] = "";
-    const char *drives = request_param(r, "drive");
-    const char *label = request_param(r, "label");
+    const char *drives = admin_param(r, "drive");
+    const char *label = admin_param(r, "label");
     uint16_t *ids = NULL;
     size_t count = 0;
     int rc;
@@ -117,7 +118,7 @@ int admin_label_drives(struct request *r, struct err *err)
                        "label: this parameter is required; to remove a drive's "
                        "label, give an empty value");
     }
-    rc = parse_ids(drives != NULL ? drives : "", &ids, &count, err);
+    rc = parse_ids(drives, &ids, &count, err);
     rc = rc == 0 ? labels_set(r->store, ids, count, label, warning, err) : rc;
     if (rc == 0) {
         log_labels(r, ids, count, label);

@@ -18,6 +18,7 @@
 #include "base/json/json_write.h"
 #include "base/text.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "meta/tables/objects/command_bundle.h"
@@ -250,25 +251,21 @@ static bool parse_upload_cursor(const char *text, uint8_t id[META_UPLOAD_ID])
 
 int admin_lost(struct request *r, struct err *err)
 {
-    const char *key = request_param(r, "key"), *why = NULL;
-    const char *version = request_param(r, "version");
+    const char *key = admin_param(r, "key"), *why = NULL;
+    const char *version = admin_param(r, "version");
     struct lost l = {.r = r,
-                     .bucket = request_param(r, "bucket"),
+                     .bucket = admin_param(r, "bucket"),
                      .end_ms = clock_mono_ms() + CALL_MS};
-    struct meta_list_query versions = {
-        .bucket = l.bucket,
-        .prefix = request_param_text(r, "prefix"),
-        .delimiter = "",
-        .after = "",
-        .max = PAGE};
+    struct meta_list_query versions = {.bucket = l.bucket,
+                                       .prefix = admin_param_text(r, "prefix"),
+                                       .delimiter = "",
+                                       .after = "",
+                                       .max = PAGE};
     struct meta_list_query uploads = versions;
     uint8_t upload[META_UPLOAD_ID];
     bool is_at_uploads = key != NULL && parse_upload_cursor(version, upload);
     int rc;
 
-    if (l.bucket == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "bucket: is missing");
-    }
     if (is_at_uploads) {
         uploads.after = key;
         uploads.after_upload = upload;

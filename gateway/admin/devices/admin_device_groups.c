@@ -21,13 +21,11 @@
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/edge/fleet_state.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
-
-#define CODE_USES_MAX 1000000 /* more than one catalogue is meant to hold */
 
 /* ---- defaults ---- */
 
@@ -84,7 +82,7 @@ static int check_terms(struct store *store, const char *name,
 static int read_terms(struct request *r, const char *name, const char *old,
                       struct buf *out, struct err *err)
 {
-    const struct json_node *patch = json_at(r->body, "merge");
+    const struct json_node *patch = admin_member(r, "merge");
     struct json_tree *merged = NULL;
     struct device_terms t;
     int rc = 0;
@@ -101,9 +99,6 @@ static int read_terms(struct request *r, const char *name, const char *old,
         } else {
             rc = device_terms_take(&t, m, err);
         }
-    }
-    if (rc == 0) {
-        rc = device_name_check("name", name, err);
     }
     if (rc == 0) {
         rc = check_terms(r->store, name, &t, err);
@@ -131,7 +126,7 @@ static int put_terms(struct request *r, const char *name, const char *old,
     }
     if (rc == 0) {
         struct ended ended = {.only_removals =
-                                  json_at(r->body, "merge") != NULL};
+                                  admin_member(r, "merge") != NULL};
 
         ended_compare(&ended, "new devices", (char *)before.data,
                       (char *)after.data);
@@ -145,18 +140,17 @@ static int put_terms(struct request *r, const char *name, const char *old,
 
 int admin_device_group_put(struct request *r, struct err *err)
 {
-    const char *name = json_text_or(r->body, "name", "");
+    const char *name = admin_member_text(r, "name", "");
     int rc = ERR_PRECONDITION;
 
-    /* This fails too, but names a misspelt member if that is the cause. */
     if (device_name_check("name", name, err) != 0) {
-        return admin_device_error(r, put_terms(r, name, NULL, err), err);
+        return ERR_BAD_INPUT;
     }
     for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_PRECONDITION; i++) {
         struct meta_device_group old = {.defaults = NULL};
 
         rc = admin_device_group_find(r, name, &old, err);
-        if (rc == ERR_NOT_FOUND && json_at(r->body, "merge") == NULL) {
+        if (rc == ERR_NOT_FOUND && admin_member(r, "merge") == NULL) {
             rc = device_name_check_new(name, err);
         }
         if (rc == 0) {
@@ -175,17 +169,13 @@ int admin_device_group_code(struct request *r, struct err *err)
     struct meta_device_group group = {.policy = NULL};
     uint8_t hash[DIGEST_MAX];
     struct pki_token code;
-    uint64_t uses, expires_ms;
+    uint64_t uses = admin_number(r, "limit");
+    uint64_t expires_ms = admin_number(r, "expires_ms");
     int rc;
 
-    if (!request_param_u64(r, "limit", 1, 0, CODE_USES_MAX, &uses) ||
-        !request_param_u64(r, "expires_ms", ADMIN_CODE_EXPIRES_MS, 1,
-                           ADMIN_CODE_EXPIRES_MAX_MS, &expires_ms)) {
-        return ADMIN_REPLIED;
-    }
-    rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
+    rc = admin_device_group_find(r, admin_param(r, "name"), &group, err);
     if (rc == 0 && uses > 0 && device_group_seals_names(&group) &&
-        !admin_switch_is_true(r, "names")) {
+        !admin_boolean(r, "names")) {
         rc = err_set(err, ERR_BAD_INPUT, "names: " DEVICE_GROUP_NEEDS_NAMES);
     }
     rc = rc == 0 ? admin_device_code(r->store, &code, hash, err) : rc;
@@ -268,7 +258,7 @@ static int check_empty(struct request *r, const char *name, struct err *err)
 int admin_device_group_remove(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
-    int rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
+    int rc = admin_device_group_find(r, admin_param(r, "name"), &group, err);
 
     rc = rc == 0 ? check_empty(r, group.name, err) : rc;
     if (rc == 0) {
@@ -286,12 +276,12 @@ int admin_device_group_remove(struct request *r, struct err *err)
 int admin_device_move(struct request *r, struct err *err)
 {
     struct ended ended = {.fields = NULL};
-    const struct device_change change = {
-        .ended = &ended, .group = request_param_text(r, "group")};
+    const struct device_change change = {.ended = &ended,
+                                         .group = admin_param_text(r, "group")};
     struct meta_device_group group = {.policy = NULL};
     struct meta_device d = {.policy = NULL};
     uint64_t version;
-    int rc = admin_device_find(r, request_param(r, "name"), &d, err);
+    int rc = admin_device_find(r, admin_param(r, "name"), &d, err);
 
     if (rc == 0 && *change.group != '\0') {
         rc = admin_device_group_find(r, change.group, &group, err);

@@ -16,6 +16,7 @@
 #include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/fleet_state.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
@@ -23,8 +24,6 @@
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/store.h"
-
-#define PAGE 1000
 
 /* A group, as it was read once. */
 struct view {
@@ -36,8 +35,7 @@ struct view {
 
 static int view_read(struct request *r, struct view *v, struct err *err)
 {
-    int rc =
-        admin_device_group_find(r, request_param(r, "name"), &v->group, err);
+    int rc = admin_device_group_find(r, admin_param(r, "name"), &v->group, err);
 
     if (rc == 0) {
         const struct json_node *terms;
@@ -144,7 +142,7 @@ static bool is_member(const struct view *v, const struct meta_device *d)
 static int put_devices(struct request *r, const struct view *v, uint64_t max,
                        struct err *err)
 {
-    const char *only = request_param(r, "device");
+    const char *only = admin_param(r, "device");
     struct device_walk walk = device_walk(r->store->meta, err);
     const struct meta_device *d;
 
@@ -157,7 +155,7 @@ static int put_devices(struct request *r, const struct view *v, uint64_t max,
         meta_device_free(&one);
         return rc;
     }
-    walk.after = request_param_text(r, "after");
+    walk.after = admin_param_text(r, "after");
     while (max > 0 && (d = device_walk_next(&walk)) != NULL) {
         if (is_member(v, d)) {
             put_device(r, v, d);
@@ -216,12 +214,9 @@ static void put_parcel(struct request *r, struct view *v)
 int admin_device_parcels(struct request *r, struct err *err)
 {
     struct view v = {.place = NULL};
-    uint64_t max;
+    uint64_t max = admin_number(r, "max");
     int rc;
 
-    if (!request_param_u64(r, "max", PAGE, 0, PAGE, &max)) {
-        return ADMIN_REPLIED;
-    }
     rc = view_read(r, &v, err);
     if (rc == 0) {
         json_write_u64(r->json, "now_ms", r->time_ms);
@@ -335,7 +330,7 @@ static int inspect(struct request *r, struct view *v, struct parcel_offer *o,
 static int make_offer(struct request *r, struct view *v, struct parcel_offer *o,
                       struct err *err)
 {
-    const char *previous = request_param(r, "previous");
+    const char *previous = admin_param(r, "previous");
     bool any = v->offers.count > 0;
 
     if (previous != NULL &&
@@ -344,15 +339,15 @@ static int make_offer(struct request *r, struct view *v, struct parcel_offer *o,
             err, ERR_PRECONDITION,
             "previous: another parcel was sent to the group meanwhile");
     }
-    if (request_param(r, "sha256") == NULL) {
+    if (admin_param(r, "sha256") == NULL) {
         *o = v->offers.items[0];
         return any ? 0
                    : err_set(err, ERR_BAD_INPUT,
                              "no parcel was sent to the group");
     }
-    *o = (struct parcel_offer){.sha256 = request_param(r, "sha256"),
-                               .bucket = request_param(r, "bucket"),
-                               .prefix = request_param_text(r, "prefix")};
+    *o = (struct parcel_offer){.sha256 = admin_param(r, "sha256"),
+                               .bucket = admin_param(r, "bucket"),
+                               .prefix = admin_param_text(r, "prefix")};
     if (!parcel_is_digest(o->sha256) || o->bucket == NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "bucket, sha256: both are required, the second in "
@@ -386,15 +381,9 @@ static int change(struct request *r, uint64_t share, struct err *err)
 
 int admin_device_parcel_put(struct request *r, struct err *err)
 {
-    uint64_t share;
+    uint64_t share = admin_number(r, "share");
     int rc, tries = 0;
 
-    if (!request_param_u64(r, "share", 0, 0, 100, &share)) {
-        return ADMIN_REPLIED;
-    }
-    if (request_param(r, "share") == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "share: this parameter is required");
-    }
     do {
         rc = change(r, share, err);
     } while (rc == ERR_BUSY && ++tries < DEVICE_TRIES_MAX);

@@ -21,7 +21,7 @@
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/pattern_warnings.h"
 #include "gateway/gateway_internal.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
@@ -226,9 +226,9 @@ static int set_for_all(struct request *r, const struct device_change *change,
 static int set_for_target(struct request *r, const struct device_change *change,
                           struct err *err)
 {
-    const char *name = request_param(r, "name");
-    const char *group = request_param(r, "group");
-    bool all = admin_switch_is_true(r, "all");
+    const char *name = admin_param(r, "name");
+    const char *group = admin_param(r, "group");
+    bool all = admin_boolean(r, "all");
 
     if ((name != NULL) + (group != NULL) + all != 1) {
         return err_set(err, ERR_BAD_INPUT,
@@ -272,8 +272,8 @@ static void warn_of_device(const struct meta_device *d, struct buf *lines)
  * device with a warning speaks for the others. */
 static void warn_of_keep(struct request *r, const struct json_node *given)
 {
-    const char *name = request_param(r, "name");
-    const char *group = request_param(r, "group");
+    const char *name = admin_param(r, "name");
+    const char *group = admin_param(r, "group");
     struct meta_device one = {.policy = NULL};
     struct buf lines = {0};
     struct err why = {{0}};

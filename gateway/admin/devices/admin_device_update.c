@@ -11,6 +11,7 @@
 #include "gateway/admin/devices/admin_devices.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/device_update.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
@@ -129,7 +130,7 @@ int admin_device_updates(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
     struct rollout all = {.group = group.name};
-    int rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
+    int rc = admin_device_group_find(r, admin_param(r, "name"), &group, err);
 
     for (size_t i = 0; i < RELEASE_ARCHS && rc == 0; i++) {
         all.offer_count +=
@@ -220,8 +221,8 @@ static int withdraw(struct request *r, const struct meta_device_group *g,
 static int offer(struct request *r, const struct meta_device_group *g,
                  uint64_t share, struct err *err)
 {
-    const char *bucket = request_param(r, "bucket");
-    const char *key = request_param(r, "key");
+    const char *bucket = admin_param(r, "bucket");
+    const char *key = admin_param(r, "key");
     struct device_offer o = {.id = r->time_ms, .share = share};
     int rc;
 
@@ -248,16 +249,10 @@ static int offer(struct request *r, const struct meta_device_group *g,
 int admin_device_update_put(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
-    uint64_t share;
+    uint64_t share = admin_number(r, "share");
     int rc;
 
-    if (!request_param_u64(r, "share", 0, 0, 100, &share)) {
-        return ADMIN_REPLIED;
-    }
-    if (request_param(r, "share") == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "share: this parameter is required");
-    }
-    rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
+    rc = admin_device_group_find(r, admin_param(r, "name"), &group, err);
     rc = rc == 0 ? offer(r, &group, share, err) : rc;
     meta_device_group_free(&group);
     return rc == 0 ? admin_device_updates(r, err)

@@ -13,6 +13,7 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "cluster/identity.h"
 #include "crypto/digest.h"
@@ -25,7 +26,7 @@
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/fleet_state.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/recordings/device_erasures.h"
@@ -123,38 +124,25 @@ struct asked {
     struct ended *ended;
 };
 
-static int take_member(struct asked *a, const struct json_node *m,
-                       struct err *err)
-{
-    if (strcmp(m->name, "name") == 0 && m->kind == JSON_STRING) {
-        a->name = m->text;
-    } else if (strcmp(m->name, "group") == 0 && m->kind == JSON_STRING) {
-        a->group = m->text;
-    } else if (strcmp(m->name, "merge") == 0) {
-        a->patch = m;
-    } else if (strcmp(m->name, "sealed_prefix") == 0 &&
-               m->kind == JSON_STRING) {
-        a->sealed_prefix = m->text;
-    } else if (strcmp(m->name, "expires_ms") != 0 || m->kind != JSON_NUMBER ||
-               !text_u64(m->text, &a->expires_ms) || a->expires_ms == 0 ||
-               a->expires_ms > ADMIN_CODE_EXPIRES_MAX_MS) {
-        a->has_terms = true;
-        return device_terms_take(&a->terms, m, err);
-    }
-    return 0;
-}
-
-static int read_asked(struct store *store, const struct json_node *body,
-                      struct asked *a, struct err *err)
+static int read_asked(const struct request *r, struct asked *a, struct err *err)
 {
     int rc = 0;
 
     *a = (struct asked){
-        .name = "", .sealed_prefix = "", .expires_ms = ADMIN_CODE_EXPIRES_MS};
+        .name = admin_member_text(r, "name", ""),
+        .group = admin_member_text(r, "group", NULL),
+        .patch = admin_member(r, "merge"),
+        .sealed_prefix = admin_member_text(r, "sealed_prefix", ""),
+        .expires_ms = admin_member_number(r, "expires_ms")};
     device_terms_init(&a->terms);
-    for (const struct json_node *m = body->first; m != NULL && rc == 0;
+    for (const struct json_node *m = r->body->first; m != NULL && rc == 0;
          m = m->next) {
-        rc = take_member(a, m, err);
+        if (!names_have(STRINGS("name", "group", "merge", "sealed_prefix",
+                                "expires_ms"),
+                        m->name)) {
+            a->has_terms = true;
+            rc = device_terms_take(&a->terms, m, err);
+        }
     }
     if (rc == 0) {
         rc = device_name_check("name", a->name, err);
@@ -170,8 +158,9 @@ static int read_asked(struct store *store, const struct json_node *body,
         rc = err_set(err, ERR_BAD_INPUT,
                      "sealed_prefix: applies only with a group's defaults");
     }
-    return rc == 0 && a->has_terms ? device_terms_check(store, &a->terms, err)
-                                   : rc;
+    return rc == 0 && a->has_terms
+               ? device_terms_check(r->store, &a->terms, err)
+               : rc;
 }
 
 /* A device that is enrolled again keeps its policy and, by default, its group.
@@ -288,7 +277,7 @@ static int store_device(struct request *r, const struct asked *a,
     bool exists = rc == 0;
 
     *enrolled = exists && old.state == META_DEVICE_ENROLLED;
-    if (exists && admin_switch_is_true(r, "new")) {
+    if (exists && admin_boolean(r, "new")) {
         rc = err_set(err, ERR_PRECONDITION,
                      "name: the device %s already exists", a->name);
     } else if (a->patch != NULL) {
@@ -368,7 +357,7 @@ int admin_device_put(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
     struct asked a;
-    int rc = read_asked(r->store, r->body, &a, err);
+    int rc = read_asked(r, &a, err);
     struct ended ended = {.only_removals = a.patch != NULL};
 
     a.ended = &ended;
@@ -448,26 +437,25 @@ static int put_devices(struct request *r, const char *from, const char *group,
 /* Lists up to ?max devices after ?after, of ?group if given; or only ?name. */
 int admin_devices(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name");
-    const char *in = request_param(r, "group");
+    const char *name = admin_param(r, "name");
+    const char *in = admin_param(r, "group");
     struct meta_device_group group = {.policy = NULL};
     struct meta_device one = {.policy = NULL};
-    uint64_t max;
+    uint64_t max = admin_number(r, "max");
     int rc;
 
-    if (!request_param_u64(r, "max", PAGE, 1, PAGE, &max)) {
-        return ADMIN_REPLIED;
-    }
     rc = name != NULL ? admin_device_find(r, name, &one, err)
          : in != NULL ? admin_device_group_find(r, in, &group, err)
                       : 0;
     json_write_u64(r->json, "now_ms", r->time_ms);
     json_write_array(r->json, "devices");
     if (rc == 0 && name != NULL) {
-        device_json(r, &one, r->json);
+        if (in == NULL || device_setting_is(&one, "group", in)) {
+            device_json(r, &one, r->json);
+        }
     } else if (rc == 0) {
-        rc = put_devices(r, request_param_text(r, "after"), in, max, r->json,
-                         err);
+        rc =
+            put_devices(r, admin_param_text(r, "after"), in, max, r->json, err);
     }
     meta_device_free(&one);
     meta_device_group_free(&group);
@@ -478,7 +466,7 @@ int admin_devices(struct request *r, struct err *err)
 
 int admin_device_revoke(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    const char *name = admin_param_text(r, "name");
 
     if (device_name_check("name", name, err) != 0) {
         return ERR_BAD_INPUT;
@@ -508,7 +496,7 @@ static void warn_of_erasure(struct request *r, const char *name)
 
 int admin_device_remove(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    const char *name = admin_param_text(r, "name");
 
     if (device_name_check("name", name, err) != 0) {
         return ERR_BAD_INPUT;

@@ -17,8 +17,6 @@ struct pki_token;
 struct request;
 struct store;
 
-#define ADMIN_CODE_EXPIRES_MS ((uint64_t)3600 * 1000) /* by default */
-#define ADMIN_CODE_EXPIRES_MAX_MS ((uint64_t)365 * 86400 * 1000)
 #define ADMIN_MERGE_ALONE "merge: cannot be combined with other settings"
 
 /* Like admin_show_error, and a limit counts as invalid input. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json/json_take.h"
+
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/rng.h"
@@ -17,6 +17,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/admin_devices.h"
 #include "gateway/edge/device_terms.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
@@ -26,7 +27,6 @@
 #include "store/store.h"
 
 #define PAGE 100
-#define PAGE_MAX 1000 /* an answer then has at most 4 MB */
 
 _Static_assert(ACCESS_ARN_MAX <= META_FETCH_USER_MAX, "an ARN fits");
 
@@ -167,21 +167,20 @@ static const char *whose(struct request *r, const char *action)
 
 static int read_id(const struct request *r, uint64_t *id, struct err *err)
 {
-    if (!keep_id_parse(request_param_text(r, "id"), id)) {
+    if (!keep_id_parse(admin_param_text(r, "id"), id)) {
         return err_set(err, ERR_BAD_INPUT,
                        "id: must be the 16 hexadecimal digits of a request");
     }
     return 0;
 }
 
-/* Gives a list of one fetch, with up to @max members after ?after. */
+/* Gives a list of one fetch, with up to @max members after @after. */
 static int find_fetch(struct request *r, uint64_t id, const char *user_arn,
-                      size_t max, struct meta_fetch **out, struct err *err)
+                      const char *after, size_t max, struct meta_fetch **out,
+                      struct err *err)
 {
-    const struct meta_fetch_query q = {.user_arn = user_arn,
-                                       .id = id,
-                                       .after = request_param_text(r, "after"),
-                                       .max = max};
+    const struct meta_fetch_query q = {
+        .user_arn = user_arn, .id = id, .after = after, .max = max};
     size_t count = 0;
     int rc = meta_fetches(r->store->meta, &q, out, &count, err);
 
@@ -195,10 +194,10 @@ static int find_fetch(struct request *r, uint64_t id, const char *user_arn,
 }
 
 static int show_fetch(struct request *r, uint64_t id, const char *user_arn,
-                      size_t max, struct err *err)
+                      const char *after, size_t max, struct err *err)
 {
     struct meta_fetch *f = NULL;
-    int rc = find_fetch(r, id, user_arn, max + 1, &f, err);
+    int rc = find_fetch(r, id, user_arn, after, max + 1, &f, err);
 
     if (rc != 0) {
         return admin_show_error(r, rc, err);
@@ -213,10 +212,10 @@ static int list_fetches(struct request *r, const char *user_arn, size_t max,
 {
     struct meta_fetch_query q = {.user_arn = user_arn,
                                  .before = INT64_MAX,
-                                 .device = request_param_text(r, "device"),
-                                 .group = request_param_text(r, "group"),
+                                 .device = admin_param_text(r, "device"),
+                                 .group = admin_param_text(r, "group"),
                                  .max = max + 1};
-    const char *after = request_param_text(r, "after");
+    const char *after = admin_param_text(r, "after");
     struct meta_fetch *list = NULL;
     size_t count = 0;
     int rc;
@@ -253,11 +252,11 @@ static int list_fetches(struct request *r, const char *user_arn, size_t max,
 int admin_fetches(struct request *r, struct err *err)
 {
     const char *user_arn = whose(r, "godwit:AdminFetches");
-    bool lists = request_param(r, "id") == NULL;
-    uint64_t max = 0, id = 0;
+    bool lists = admin_param(r, "id") == NULL;
+    uint64_t max = admin_number(r, "max"), id = 0;
 
-    if (!request_param_u64(r, "max", PAGE, lists ? 1 : 0, PAGE_MAX, &max)) {
-        return ADMIN_REPLIED;
+    if (lists && max == 0) {
+        return err_set(err, ERR_BAD_INPUT, "max: may be 0 only with id");
     }
     if (lists) {
         return list_fetches(r, user_arn, max, err);
@@ -265,14 +264,14 @@ int admin_fetches(struct request *r, struct err *err)
     if (read_id(r, &id, err) != 0) {
         return ERR_BAD_INPUT;
     }
-    return show_fetch(r, id, user_arn, max, err);
+    return show_fetch(r, id, user_arn, admin_param_text(r, "after"), max, err);
 }
 
 int admin_kept(struct request *r, struct err *err)
 {
     struct meta_device d = {.policy = NULL};
     struct meta_kept kept = {.holdings = NULL};
-    int rc = admin_device_find(r, request_param(r, "name"), &d, err);
+    int rc = admin_device_find(r, admin_param(r, "name"), &d, err);
 
     if (rc != 0) {
         return admin_show_error(r, rc, err);
@@ -294,8 +293,6 @@ int admin_kept(struct request *r, struct err *err)
 
 /* ---- asking ---- */
 
-#define UNSAID UINT64_MAX
-
 /* The texts belong to the request's body. */
 struct asked {
     const char *device, *group, *prefix;
@@ -303,60 +300,23 @@ struct asked {
     bool urgent, uncertain, again;
 };
 
-static int take_text(void *out, const struct json_node *n,
-                     const struct json_place *at, struct err *err)
+static int read_asked(const struct request *r, struct asked *a, struct err *err)
 {
-    size_t len = strlen(n->text);
-
-    if (n->kind != JSON_STRING || len > KEEP_PREFIX_MAX ||
-        text_has_control(n->text, len)) {
-        return json_refuse(
-            err, at,
-            "must be a string of at most %d bytes, without control characters",
-            KEEP_PREFIX_MAX);
-    }
-    *(const char **)out = n->text;
-    return 0;
-}
-
-static int take_moment(void *out, const struct json_node *n,
-                       const struct json_place *at, struct err *err)
-{
-    uint64_t ms = json_u64_or(n, "", UNSAID);
-
-    if (ms > PERIODS_TIME_MAX) {
-        return json_refuse(err, at,
-                           "must be a whole number of milliseconds since 1970, "
-                           "before the year 10000");
-    }
-    *(uint64_t *)out = ms;
-    return 0;
-}
-
-static int read_asked(const struct json_node *body, struct asked *a,
-                      struct err *err)
-{
-    static const struct json_member members[] = {
-        {"device", take_text, offsetof(struct asked, device)},
-        {"group", take_text, offsetof(struct asked, group)},
-        {"since_ms", take_moment, offsetof(struct asked, since_ms)},
-        {"until_ms", take_moment, offsetof(struct asked, until_ms)},
-        {"prefix", take_text, offsetof(struct asked, prefix)},
-        {"urgent", json_take_bool, offsetof(struct asked, urgent)},
-        {"uncertain", json_take_bool, offsetof(struct asked, uncertain)},
-        {"again", json_take_bool, offsetof(struct asked, again)},
-        {NULL, NULL, 0}};
-
-    if (json_take_members(a, body, NULL, members, err) != 0) {
-        return ERR_BAD_INPUT;
-    }
+    *a = (struct asked){.device = admin_member_text(r, "device", NULL),
+                        .group = admin_member_text(r, "group", NULL),
+                        .prefix = admin_member_text(r, "prefix", ""),
+                        .since_ms = admin_member_number(r, "since_ms"),
+                        .until_ms = admin_member_number(r, "until_ms"),
+                        .urgent = admin_member_boolean(r, "urgent"),
+                        .uncertain = admin_member_boolean(r, "uncertain"),
+                        .again = admin_member_boolean(r, "again")};
     if ((a->device == NULL) == (a->group == NULL)) {
         return err_set(err, ERR_BAD_INPUT,
                        "device: give exactly one of device and group");
     }
-    if (a->since_ms == UNSAID || a->until_ms == UNSAID) {
-        return err_set(err, ERR_BAD_INPUT, "%s: this member is required",
-                       a->since_ms == UNSAID ? "since_ms" : "until_ms");
+    if (text_has_control(a->prefix, strlen(a->prefix))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "prefix: must not have control characters");
     }
     if (a->until_ms <= a->since_ms) {
         return err_set(err, ERR_BAD_INPUT, "until_ms: must be after since_ms");
@@ -524,8 +484,8 @@ static int propose_ask(struct request *r, const struct asked *a, uint64_t id,
 
 int admin_fetch(struct request *r, struct err *err)
 {
-    struct asked a = {.prefix = "", .since_ms = UNSAID, .until_ms = UNSAID};
-    int rc = read_asked(r->body, &a, err);
+    struct asked a;
+    int rc = read_asked(r, &a, err);
     /* A counter would repeat its ids after a restore. */
     uint64_t id = rng_u64() | 1;
 
@@ -539,7 +499,7 @@ int admin_fetch(struct request *r, struct err *err)
     if (rc != 0) {
         return admin_show_error(r, rc, err);
     }
-    return show_fetch(r, id, "", PAGE, err);
+    return show_fetch(r, id, "", "", PAGE, err);
 }
 
 /* ---- cancelling ---- */
@@ -551,7 +511,8 @@ int admin_fetch_cancel(struct request *r, struct err *err)
     int rc = read_id(r, &id, err);
 
     if (rc == 0) {
-        rc = find_fetch(r, id, whose(r, "godwit:AdminFetchCancel"), 0, &f, err);
+        rc = find_fetch(r, id, whose(r, "godwit:AdminFetchCancel"), "", 0, &f,
+                        err);
     }
     if (rc != 0) {
         return admin_show_error(r, rc, err);
@@ -567,5 +528,5 @@ int admin_fetch_cancel(struct request *r, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    return show_fetch(r, id, "", PAGE, err);
+    return show_fetch(r, id, "", "", PAGE, err);
 }

@@ -24,6 +24,7 @@
 #include "base/text.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/audit/audit_check.h"
 #include "meta/tables/audit/meta_audit.h"
@@ -33,8 +34,7 @@
 #include "store/logs/audit.h"
 #include "store/store.h"
 
-#define PAGE_DEFAULT 1000
-#define PAGE_MAX 5000
+#define VERIFY_PAGE 5000 /* entries, unless the request says otherwise */
 #define TRIES_MAX 100 /* each fails only because another change succeeds */
 #define RESUME_BYTES_MAX 768 /* more than audit_check_save writes */
 
@@ -151,17 +151,13 @@ static int put_head(struct request *r, struct buf *b, uint64_t *base,
 static int show_lines(struct request *r, struct err *err)
 {
     struct buf *lines = &r->reply_body;
-    uint64_t after, max, since;
+    uint64_t after = admin_number(r, "after"), max = admin_number(r, "max");
     int rc = 0;
 
-    if (!request_param_u64(r, "after", 0, 0, INT64_MAX, &after) ||
-        !request_param_u64(r, "since", 0, 0, INT64_MAX, &since) ||
-        !request_param_u64(r, "max", PAGE_DEFAULT, 1, PAGE_MAX, &max)) {
-        return ADMIN_REPLIED;
-    }
-    if (request_param(r, "since") != NULL) {
-        rc = meta_audit_before(r->store->meta, since, &after, err);
-    } else if (request_param(r, "after") == NULL) {
+    if (admin_has(r, "since")) {
+        rc = meta_audit_before(r->store->meta, admin_number(r, "since"), &after,
+                               err);
+    } else if (!admin_has(r, "after")) {
         rc = put_head(r, lines, &after, err);
     }
     rc = rc == 0 ? put_page(r, lines, after, (size_t)max, err) : rc;
@@ -236,16 +232,13 @@ static void put_verdict(struct json_writer *w, struct audit_check *c,
 
 static int verify(struct request *r, struct err *err)
 {
-    const char *resume = request_param(r, "resume");
+    const char *resume = admin_param(r, "resume");
     struct audit_check c = {.lines = 0};
     struct buf page = {0};
-    uint64_t end = 0, max = 0, after = 0;
+    uint64_t end = admin_number(r, "verify"), after = 0;
+    uint64_t max = admin_number_or(r, "max", VERIFY_PAGE);
     int rc;
 
-    if (!request_param_u64(r, "verify", 0, 1, INT64_MAX, &end) ||
-        !request_param_u64(r, "max", PAGE_MAX, 1, PAGE_MAX, &max)) {
-        return ADMIN_REPLIED;
-    }
     if (resume != NULL) {
         rc = read_resume(resume, &c, err);
         after = c.last;
@@ -256,7 +249,7 @@ static int verify(struct request *r, struct err *err)
         rc = put_page(r, &page, after, (size_t)max, err);
     }
     if (rc == 0) {
-        c.rotated = request_param(r, "rotated") != NULL;
+        c.rotated = admin_boolean(r, "rotated");
         put_verdict(r->json, &c, &page, end);
     }
     buf_free(&page);
@@ -270,16 +263,16 @@ int admin_audit(struct request *r, struct err *err)
     uint64_t number = 0;
     int rc = 0;
 
-    if (request_param(r, "state") == NULL) {
+    if (!admin_boolean(r, "state")) {
         return show_lines(r, err);
     }
-    if (request_param(r, "sign") != NULL) {
+    if (admin_boolean(r, "sign")) {
         rc = admin_show_error(r, audit_sign(r->store, &number, err), err);
         json_write_u64(r->json, "signed", number);
-    } else if (request_param(r, "verify") != NULL) {
+    } else if (admin_has(r, "verify")) {
         rc = verify(r, err);
-    } else if (request_param(r, "account") != NULL) {
-        rc = show_account(r, request_param(r, "account"), err);
+    } else if (admin_param(r, "account") != NULL) {
+        rc = show_account(r, admin_param(r, "account"), err);
     }
     if (rc != 0) {
         return rc;
@@ -290,31 +283,19 @@ int admin_audit(struct request *r, struct err *err)
 /* ---- setting ---- */
 
 /* Changes the members of @set that the request names. */
-static int read_settings(struct request *r, struct audit_settings *set,
-                         struct err *err)
+static void read_settings(const struct request *r, struct audit_settings *set)
 {
-    const char *level = request_param(r, "level");
-    const char *keys = request_param(r, "keys");
+    const char *level = admin_param(r, "level");
+    const char *keys = admin_param(r, "keys");
     enum audit_level l = set->level;
+    bool is_known = level == NULL || audit_level_parse(level, &l);
 
-    if (level != NULL && !audit_level_parse(level, &l)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "level: expected none, denied, writes or all, not %.32s",
-                       level);
-    }
-    if (keys != NULL && strcmp(keys, "plain") != 0 &&
-        strcmp(keys, "hashed") != 0) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "keys: expected plain or hashed, not %.32s", keys);
-    }
+    CHECK(is_known); /* the route's row has the same words */
     set->level = (uint8_t)l;
     if (keys != NULL) {
         set->hash_keys = strcmp(keys, "hashed") == 0;
     }
-    return request_param_u64(r, "keep_ms", set->keep_ms, 0, INT64_MAX,
-                             &set->keep_ms)
-               ? 0
-               : ADMIN_REPLIED;
+    set->keep_ms = admin_number_or(r, "keep_ms", set->keep_ms);
 }
 
 /* Returns ERR_PRECONDITION if another change has come first. */
@@ -328,8 +309,8 @@ static int change_once(struct request *r, struct err *err)
         return rc;
     }
     set = read.set;
-    rc = read_settings(r, &set, err);
-    return rc == 0 ? audit_set(r, &read.set, &set, err) : rc;
+    read_settings(r, &set);
+    return audit_set(r, &read.set, &set, err);
 }
 
 /* The command has all settings. This server's changes take turns, so that only
@@ -352,10 +333,9 @@ static int change(struct request *r, struct err *err)
 
 int admin_audit_set(struct request *r, struct err *err)
 {
-    bool signs = request_param(r, "checkpoint") != NULL;
-    bool changes = request_param(r, "level") != NULL ||
-                   request_param(r, "keys") != NULL ||
-                   request_param(r, "keep_ms") != NULL;
+    bool signs = admin_boolean(r, "checkpoint");
+    bool changes = admin_param(r, "level") != NULL ||
+                   admin_param(r, "keys") != NULL || admin_has(r, "keep_ms");
     uint64_t number = 0;
     int rc;
 

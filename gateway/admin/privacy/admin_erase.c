@@ -15,11 +15,10 @@
 #include "crypto/prim.h"
 #include "crypto/sign.h"
 #include "gateway/admin/admin.h"
-#include "gateway/admin/admin_query.h"
 #include "gateway/admin/privacy/erase_dry_run.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
@@ -41,7 +40,6 @@
 #include "store/remotes/moves/move.h"
 #include "store/store.h"
 
-#define PAGE 1000
 #define RECEIPT_INFO "godwit receipt key 1"
 
 /* ---- showing ---- */
@@ -327,18 +325,14 @@ int admin_erasures(struct request *r, struct err *err)
 {
     struct meta_erase *list = NULL;
     struct cleanness c = {.said = NULL};
-    const char *left = request_param(r, "left");
+    const char *left = admin_param(r, "left");
     struct erase_pace pace = {.id = 0};
-    uint64_t id, after, max;
+    uint64_t id = admin_number(r, "id"), after = admin_number(r, "after");
+    uint64_t max = admin_number(r, "max");
     bool reachable = false;
     size_t count = 0;
     int rc;
 
-    if (!request_param_u64(r, "id", 0, 0, INT64_MAX, &id) ||
-        !request_param_u64(r, "after", 0, 0, INT64_MAX, &after) ||
-        !request_param_u64(r, "max", PAGE, 1, PAGE, &max)) {
-        return ADMIN_REPLIED;
-    }
     rc = cleanness_read(r->store, &c, err);
     if (rc == 0 && id > 0) {
         list = mem_alloc(sizeof *list);
@@ -352,7 +346,7 @@ int admin_erasures(struct request *r, struct err *err)
         rc =
             put_left(r, list, strcmp(left, "devices") != 0, true, r->json, err);
     }
-    if (rc == 0 && id > 0 && request_param(r, "replicas") != NULL &&
+    if (rc == 0 && id > 0 && admin_boolean(r, "replicas") &&
         list->state == META_ERASE_DONE) {
         rc = put_replicas(r, list, &reachable, err);
     }
@@ -373,7 +367,7 @@ int admin_erasures(struct request *r, struct err *err)
 
 static char *param(const struct request *r, const char *name)
 {
-    return (char *)request_param_text(r, name);
+    return (char *)admin_param_text(r, name);
 }
 
 /* An erasure cannot be undone, so no part of its selection may be left out. An
@@ -382,44 +376,22 @@ static char *param(const struct request *r, const char *name)
 static int check_selection(const struct request *r, const struct meta_erase *e,
                            struct err *err)
 {
-    const char *value = request_param(r, "value");
-    const char *subject = request_param(r, "subject");
+    const char *value = admin_param(r, "value");
 
-    if (strlen(e->key) > META_KEY_MAX ||
-        strlen(e->field) > META_ERASE_FIELD_MAX ||
-        strlen(e->value) > META_ERASE_VALUE_MAX ||
-        strlen(e->reason) > META_ERASE_REASON_MAX) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "key, field, value or reason is too long: their limits "
-                       "are %d, %d, %d and %d bytes",
-                       META_KEY_MAX, META_ERASE_FIELD_MAX, META_ERASE_VALUE_MAX,
-                       META_ERASE_REASON_MAX);
-    }
     if (e->field[0] != '\0' && value == NULL) {
         return err_set(err, ERR_BAD_INPUT, "value: is missing");
     }
     if (e->field[0] == '\0' && value != NULL && value[0] != '\0') {
         return err_set(err, ERR_BAD_INPUT, "value: requires field");
     }
-    if (subject != NULL && subject[0] == '\0') {
-        return err_set(err, ERR_BAD_INPUT, "subject: is empty");
-    }
-    if (e->selector == META_ERASE_VERSION &&
-        admin_query_check_switch(r, META_ERASE_HIDE_OLDER, err) != 0) {
-        return ERR_BAD_INPUT;
-    }
-    return admin_query_check_selection(
-        r,
-        STRINGS("bucket", "key", "version", "prefix", "field", "value",
-                "subject", "device"),
-        err);
+    return 0;
 }
 
 /* @e borrows from @r. It is about what is there now, whatever the time is that
  * things say they are of. */
 static int parse(struct request *r, struct meta_erase *e, struct err *err)
 {
-    const char *version = request_param(r, "version"), *why;
+    const char *version = admin_param(r, "version"), *why;
     unsigned ways = 0;
 
     *e = (struct meta_erase){.bucket = param(r, "bucket"),
@@ -429,14 +401,14 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
                              .reason = param(r, "reason"),
                              .by = r->user != NULL ? r->user->name : "",
                              .created_ms = UINT64_MAX};
-    if (e->bucket[0] == '\0' || strlen(e->bucket) > META_BUCKET_MAX) {
+    if (e->bucket[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT, "bucket: is missing");
     }
     if (e->key[0] != '\0') {
         e->selector = META_ERASE_KEY;
         ways++;
     }
-    if (request_param(r, "prefix") != NULL) {
+    if (admin_param(r, "prefix") != NULL) {
         e->key = param(r, "prefix");
         e->selector = META_ERASE_PREFIX;
         ways++;
@@ -449,12 +421,12 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
                            "field: expected a metadata name in lower case");
         }
     }
-    if (request_param(r, "subject") != NULL) {
+    if (admin_param(r, "subject") != NULL) {
         e->value = param(r, "subject");
         e->selector = META_ERASE_SUBJECT;
         ways++;
     }
-    if (request_param(r, "device") != NULL) {
+    if (admin_param(r, "device") != NULL) {
         e->value = param(r, "device");
         e->selector = META_ERASE_DEVICE;
         ways++;
@@ -469,7 +441,7 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
             return err_set(err, ERR_BAD_INPUT, "version: requires key");
         }
         e->selector = META_ERASE_VERSION;
-        if (admin_switch_is_given(r, META_ERASE_HIDE_OLDER)) {
+        if (admin_boolean(r, META_ERASE_HIDE_OLDER)) {
             e->value = META_ERASE_HIDE_OLDER;
         }
         if (!version_id_parse(version, &e->version, &why)) {
@@ -507,12 +479,9 @@ static uint64_t interim_of(struct request *r, const struct meta_erase *e)
 static int start_now(struct request *r, struct err *err)
 {
     struct meta_erase e;
-    uint64_t id;
+    uint64_t id = admin_number(r, "start");
     int rc;
 
-    if (!request_param_u64(r, "start", 0, 1, INT64_MAX, &id)) {
-        return ADMIN_REPLIED;
-    }
     rc = meta_erase_get(r->store->meta, id, &e, err);
     if (rc != 0) {
         return admin_show_error(r, rc, err);
@@ -537,15 +506,15 @@ int admin_erase(struct request *r, struct err *err)
     struct meta_erase e;
     int rc;
 
-    if (request_param(r, "start") != NULL) {
+    if (admin_has(r, "start")) {
         return start_now(r, err);
     }
     rc = parse(r, &e, err);
-    if (rc == 0 && request_param(r, "subject") != NULL) {
+    if (rc == 0 && admin_param(r, "subject") != NULL) {
         e.field = field;
         rc = admin_subject_field(r, e.bucket, field, err);
     }
-    if (rc == 0 && admin_switch_is_given(r, "dry-run")) {
+    if (rc == 0 && admin_boolean(r, "dry-run")) {
         return erase_dry_run(r, &e, err);
     }
     rc = rc == 0 ? take_place(r, &e, err) : rc;
@@ -575,12 +544,9 @@ int admin_erase(struct request *r, struct err *err)
 
 int admin_erase_cancel(struct request *r, struct err *err)
 {
-    uint64_t id;
+    uint64_t id = admin_number(r, "id");
     int rc;
 
-    if (!request_param_u64(r, "id", 0, 1, INT64_MAX, &id)) {
-        return ADMIN_REPLIED;
-    }
     COMMAND(&r->command, ERASE_CANCEL, .request = id);
     rc = request_propose_wait(r, NULL, err);
     if (rc == ERR_NOT_FOUND) {
@@ -723,12 +689,9 @@ int admin_erase_receipt(struct request *r, struct err *err)
     struct meta_erase e = {.id = 0};
     uint8_t seed[JWS_KEY], key[JWS_KEY];
     char text[JWS_KEY_TEXT];
-    uint64_t id;
+    uint64_t id = admin_number(r, "id");
     int rc;
 
-    if (!request_param_u64(r, "id", 0, 0, INT64_MAX, &id)) {
-        return ADMIN_REPLIED;
-    }
     if (id == 0) {
         rc = receipt_seed(r, seed);
         if (rc == 0) {

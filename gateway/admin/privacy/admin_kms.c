@@ -12,7 +12,7 @@
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/privacy/root_loss.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
@@ -191,7 +191,7 @@ static int replace_lost_root(struct request *r, const struct command_actor *by,
     int rc = root_may_replace_lost(r->store, err);
     int refusal = rc == 0 ? check_drives_lack_key(r->store, &why) : 0;
 
-    if (rc == 0 && (refusal != 0 || !admin_switch_is_true(r, "accept-loss"))) {
+    if (rc == 0 && (refusal != 0 || !admin_boolean(r, "accept-loss"))) {
         rc = root_loss_describe(r->store, &loss, err);
     }
     if (rc == 0 && loss.len > 0 && refusal != 0) {
@@ -323,21 +323,21 @@ static int create_key(struct request *r, const char *name, uint32_t *number,
  * have another root key; or ?save-root, to write the root key's file again. */
 int admin_master_key_set(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name");
-    bool saves = admin_switch_is_on(r, "save-root");
+    const char *name = admin_param(r, "name");
+    bool saves = admin_boolean(r, "save-root");
     struct command_actor by;
     uint32_t number = 0;
     int rc;
 
     request_who(r, &by);
-    if (admin_switch_is_on(r, "confirm-root")) {
+    if (admin_boolean(r, "confirm-root")) {
         rc = root_file_confirmation(r->store, true, err);
         if (rc == 0) {
             audit_change(r, "ROOT_KEY_CONFIRMED", "");
         }
         return admin_show_error(r, rc, err);
     }
-    if (saves || admin_switch_is_on(r, "root")) {
+    if (saves || admin_boolean(r, "root")) {
         rc = saves ? root_save(r->store, err) : rotate_root(r, &by, err);
         if (rc == 0 && saves) {
             audit_change(r, "ROOT_KEY_SAVED", "");
@@ -352,19 +352,13 @@ int admin_master_key_set(struct request *r, struct err *err)
                        "name: must have 1 to %d letters, digits or any of -_./",
                        META_MASTER_NAME_MAX);
     }
-    if (admin_switch_is_on(r, "disable") &&
-        (admin_switch_is_on(r, "create") || admin_switch_is_on(r, "rotate"))) {
-        notices_add(
-            r, "the key was not disabled; that needs a request of its own");
-    }
-    if (admin_switch_is_on(r, "create")) {
+    if (admin_boolean(r, "create")) {
         rc = create_key(r, name, &number, &by, err);
-    } else if (admin_switch_is_on(r, "rotate")) {
+    } else if (admin_boolean(r, "rotate")) {
         rc = master_keys_add(r->store, name, true, &number, &by, err);
-    } else if (admin_switch_is_on(r, "disable") ||
-               admin_switch_is_on(r, "enable")) {
-        rc = master_keys_disable(r->store, name,
-                                 admin_switch_is_on(r, "disable"), &by, err);
+    } else if (admin_boolean(r, "disable") || admin_boolean(r, "enable")) {
+        rc = master_keys_disable(r->store, name, admin_boolean(r, "disable"),
+                                 &by, err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
                      "expected create, rotate, disable or enable");

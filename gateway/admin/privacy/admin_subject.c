@@ -16,6 +16,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_token.h"
@@ -29,7 +30,6 @@
 #include "store/remotes/moves/move.h"
 #include "store/store.h"
 
-#define PAGE 1000
 #define ROWS_MAX 100000 /* looked at for one page: a fraction of a second */
 
 int admin_subject_field(struct request *r, const char *name, char *field,
@@ -116,7 +116,7 @@ static int put_page(struct json_writer *w, const struct meta_erase *subject,
 static int list(struct request *r, const struct meta_erase *subject,
                 uint64_t max, struct err *err)
 {
-    const char *token = request_param(r, "continuation-token");
+    const char *token = admin_param(r, "continuation-token");
     char *place = token != NULL ? s3_token_name(token) : mem_strdup("0 ");
     const char *space = place != NULL ? strchr(place, ' ') : NULL;
     uint64_t version;
@@ -124,7 +124,7 @@ static int list(struct request *r, const struct meta_erase *subject,
 
     if (space != NULL && text_u64_n(place, (size_t)(space - place), &version)) {
         struct meta_cursor c = meta_cursor_versions(
-            r->store->meta, subject->bucket, request_param_text(r, "prefix"));
+            r->store->meta, subject->bucket, admin_param_text(r, "prefix"));
         c.query.after = space + 1;
         c.query.after_version = version;
         rc = put_page(r->json, subject, max, &c, err);
@@ -143,7 +143,7 @@ static int warn_of_gaps(struct request *r, const struct meta_erase *subject,
     struct buf lines = {0};
     int rc = 0;
 
-    if (request_param(r, "continuation-token") == NULL) {
+    if (admin_param(r, "continuation-token") == NULL) {
         rc = subject_put_devices(r->store, subject, false, r->json, err);
     }
     page = notices_answer_so_far(r);
@@ -160,26 +160,13 @@ int admin_subject(struct request *r, struct err *err)
         .selector = META_ERASE_SUBJECT,
         .created_ms = r->time_ms,
         .key = "",
-        .bucket = (char *)request_param_text(r, "bucket"),
-        .field = (char *)request_param(r, "field"),
-        .value = (char *)request_param_text(r, "value")};
+        .bucket = (char *)admin_param_text(r, "bucket"),
+        .field = (char *)admin_param(r, "field"),
+        .value = (char *)admin_param_text(r, "value")};
     struct move_state move;
-    uint64_t max;
+    uint64_t max = admin_number(r, "max");
     int rc = 0;
 
-    if (!request_param_u64(r, "max", PAGE, 1, PAGE, &max)) {
-        return ADMIN_REPLIED;
-    }
-    if (*subject.bucket == '\0' || strlen(subject.bucket) > META_BUCKET_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "bucket: is missing");
-    }
-    if (*subject.value == '\0') {
-        return err_set(err, ERR_BAD_INPUT, "value: is missing");
-    }
-    if (strlen(request_param_text(r, "prefix")) > META_KEY_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "prefix: is longer than %d bytes",
-                       META_KEY_MAX);
-    }
     if (subject.field == NULL) {
         subject.field = field;
         rc = admin_subject_field(r, subject.bucket, field, err);

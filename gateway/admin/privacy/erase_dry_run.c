@@ -11,6 +11,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
@@ -21,8 +22,6 @@
 #include "store/jobs/policy_walk.h"
 #include "store/remotes/moves/move.h"
 #include "store/store.h"
-
-#define NAMES_MAX 1000 /* its counts cover the rest */
 
 bool erase_may_see_names(struct request *r, const struct meta_erase *asked)
 {
@@ -158,14 +157,10 @@ int erase_dry_run(struct request *r, const struct meta_erase *asked,
     struct meta_bucket bucket = {.owner = NULL};
     struct json_writer *w = r->json;
     struct move_state move;
-    struct key_slice slice;
-    uint64_t names;
+    struct key_slice slice = admin_read_slice(r);
+    uint64_t names = admin_number(r, "names");
     int rc;
 
-    if (!request_param_u64(r, "names", 0, 0, NAMES_MAX, &names) ||
-        !admin_read_slice(r, &slice)) {
-        return ADMIN_REPLIED;
-    }
     rc = meta_bucket_get(r->store->meta, asked->bucket, &bucket, err);
     if (rc != 0) {
         return rc;

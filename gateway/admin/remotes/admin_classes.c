@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/classes/meta_away.h"
 #include "meta/tables/objects/meta_cursor.h"
@@ -66,7 +67,7 @@ int admin_classes(struct request *r, struct err *err)
 static int take_time(const struct request *r, const char *name, uint64_t min_ms,
                      uint64_t *out, struct err *err)
 {
-    const char *text = request_param(r, name);
+    const char *text = admin_param(r, name);
 
     if (text != NULL && (typed_duration_ms(text, out) != NULL ||
                          *out < min_ms || *out > TIME_MAX_MS)) {
@@ -83,12 +84,12 @@ static int take_settings(const struct request *r, struct storage_class *c,
 {
     static const char *const names[] = {"keep", "read-max", "check-every",
                                         "piece-bytes"};
-    const char *read_max = request_param(r, "read-max");
-    const char *piece = request_param(r, "piece-bytes");
+    const char *read_max = admin_param(r, "read-max");
+    const char *piece = admin_param(r, "piece-bytes");
     int rc;
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (!class_is_remote(c) && request_param(r, names[i]) != NULL) {
+        if (!class_is_remote(c) && admin_param(r, names[i]) != NULL) {
             return err_set(err, ERR_BAD_INPUT,
                            "%s: applies only to a storage class that keeps its "
                            "data in a remote store",
@@ -114,8 +115,8 @@ static int take_settings(const struct request *r, struct storage_class *c,
 static int take_remote(const struct request *r, struct storage_class *c,
                        struct err *err)
 {
-    const char *remote = request_param(r, "remote");
-    const char *bucket = request_param(r, "bucket"), *why = "it is missing";
+    const char *remote = admin_param(r, "remote");
+    const char *bucket = admin_param(r, "bucket"), *why = "it is missing";
 
     if (remote == NULL || remote[0] == '\0' ||
         strlen(remote) > META_REMOTE_NAME_MAX) {
@@ -200,10 +201,9 @@ static int take_place(const struct request *r, const struct storage_class *old,
                       struct storage_class *c, struct store_policy **zones,
                       struct err *err)
 {
-    const char *ec = request_param(r, "ec"),
-               *drives = request_param(r, "drives");
-    bool remote = request_param(r, "remote") != NULL ||
-                  request_param(r, "bucket") != NULL;
+    const char *ec = admin_param(r, "ec"), *drives = admin_param(r, "drives");
+    bool remote =
+        admin_param(r, "remote") != NULL || admin_param(r, "bucket") != NULL;
 
     if (remote == (ec != NULL || drives != NULL)) {
         return err_set(err, ERR_BAD_INPUT,
@@ -447,11 +447,11 @@ static int try_change(struct request *r, const char *name, change_fn *fn,
 
 static int change(struct request *r, change_fn *fn, struct err *err)
 {
-    const char *name = request_param(r, "name");
+    const char *name = admin_param(r, "name");
     struct outcome out = {.err = err};
     int rc = ERR_PRECONDITION;
 
-    if (name == NULL || !s3_lifecycle_is_class_name(name)) {
+    if (!s3_lifecycle_is_class_name(name)) {
         return err_set(
             err, ERR_BAD_INPUT,
             "name: must have 1 to %d capital letters, digits, _ and -, "

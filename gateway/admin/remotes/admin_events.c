@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "events/broker_url.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/events/command_event.h"
 #include "meta/tables/events/command_refused.h"
@@ -135,33 +136,17 @@ static int check_users(const char *users, struct err *err)
 
 static int read_asked(struct request *r, struct asked *a, struct err *err)
 {
-    const char *room = "";
-    const struct admin_member members[] = {{"name", &a->name},
-                                           {"url", &a->url},
-                                           {"secret", &a->secret},
-                                           {"password", &a->password},
-                                           {"users", &a->users},
-                                           {"room", &room},
-                                           {0}};
-    int rc = admin_read_body(r, members, err);
-
-    rc = rc == 0 ? check_name(a->name, err) : rc;
-    rc = rc == 0 && a->users != NULL ? check_users(a->users, err) : rc;
-    rc = rc == 0 ? check_url(a, err) : rc;
-    if (rc == 0 && a->secret != NULL &&
-        (strlen(a->secret) < META_EVENT_SECRET_MIN ||
-         strlen(a->secret) > META_EVENT_SECRET_MAX)) {
-        rc = err_set(err, ERR_BAD_INPUT, "secret: must have %d to %d bytes",
-                     META_EVENT_SECRET_MIN, META_EVENT_SECRET_MAX);
+    *a = (struct asked){.name = admin_member_text(r, "name", ""),
+                        .url = admin_member_text(r, "url", ""),
+                        .secret = admin_member_text(r, "secret", NULL),
+                        .password = admin_member_text(r, "password", NULL),
+                        .users = admin_member_text(r, "users", NULL),
+                        .room = admin_member_number(r, "room")};
+    if (check_name(a->name, err) != 0 ||
+        (a->users != NULL && check_users(a->users, err) != 0)) {
+        return ERR_BAD_INPUT;
     }
-    if (rc == 0 && room[0] != '\0' &&
-        (!text_u64(room, &a->room) || a->room == 0 ||
-         a->room > EVENT_ROOM_MAX)) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "room: the queue size must be 1 to %d events",
-                     EVENT_ROOM_MAX);
-    }
-    return rc;
+    return check_url(a, err);
 }
 
 static int propose(struct request *r, const struct asked *a, const char *secret,
@@ -270,7 +255,7 @@ static int store_target(struct request *r, const struct asked *a, char *drawn,
  * one, which is told once. */
 int admin_event_target(struct request *r, struct err *err)
 {
-    struct asked a = {.name = "", .url = "", .room = EVENT_ROOM};
+    struct asked a;
     char drawn[2 * SECRET_BYTES + 1] = "";
     int rc = read_asked(r, &a, err);
 
@@ -291,7 +276,7 @@ int admin_event_target(struct request *r, struct err *err)
 
 int admin_event_target_remove(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    const char *name = admin_param_text(r, "name");
     int rc = check_name(name, err);
 
     if (rc == 0) {
@@ -424,8 +409,8 @@ static int put_refused(struct meta *m, const char *name, unsigned partition,
 
 int admin_events_refused(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
-    const char *after = request_param_text(r, "after");
+    const char *name = admin_param_text(r, "name");
+    const char *after = admin_param_text(r, "after");
     uint64_t total = 0, partition = 0, number = 0;
     int rc = count_refused(r, name, &total, err);
 
@@ -471,8 +456,8 @@ static int find_refused(struct request *r, const char *name, const char *id,
 
 static int decide(struct request *r, enum command_type type, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
-    const char *id = request_param_text(r, "id");
+    const char *name = admin_param_text(r, "name");
+    const char *id = admin_param_text(r, "id");
     bool all = strcmp(id, "all") == 0;
     uint64_t total = 0, partition = 0, number = 0;
     int rc = count_refused(r, name, &total, err);

@@ -4,7 +4,7 @@
 #include "base/json/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/policy_notices.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_replication.h"
 #include "store/remotes/guard/remote_identity.h"
@@ -76,7 +76,7 @@ static void show_link(void *request, const struct link_backlog *l)
 /* With ?review=BUCKET, only the link of that bucket, and its notices. */
 int admin_links(struct request *r, struct err *err)
 {
-    const char *review = request_param(r, "review");
+    const char *review = admin_param(r, "review");
     struct meta_bucket b = {.owner = NULL};
     int rc =
         review != NULL ? meta_bucket_get(r->store->meta, review, &b, err) : 0;
@@ -113,15 +113,12 @@ static void accept_destination(void *store, const struct link_backlog *l)
 
 int admin_link_check(struct request *r, struct err *err)
 {
-    struct wanted w = {.order = {.bucket = request_param(r, "bucket"),
-                                 .force = admin_switch_is_true(r, "force"),
+    struct wanted w = {.order = {.bucket = admin_param(r, "bucket"),
+                                 .force = admin_boolean(r, "force"),
                                  .and_back = true}};
     struct link_check check;
     int rc;
 
-    if (w.order.bucket == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "bucket: is required");
-    }
     rc = link_backlog_each(r->store, w.order.bucket, note_link, &w, err);
     if (rc == 0 && !w.linked) {
         return admin_refuse(r, S3_NotFound,

@@ -4,12 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
+#include "base/decimal.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "client/credentials.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/admin/admin.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
@@ -23,8 +26,6 @@
 #include "store/remotes/moves/move.h"
 #include "store/remotes/moves/move_trouble.h"
 #include "store/store.h"
-
-#define COUNT(a) (sizeof(a) / sizeof(a)[0])
 
 static int put_move(struct request *r, const char *bucket, const void *record,
                     size_t len, struct err *err)
@@ -78,8 +79,8 @@ int admin_moves(struct request *r, struct err *err)
 {
     struct meta_record *list = NULL;
     size_t count = 0;
-    const char *bucket = request_param(r, "bucket");
-    const char *remote = request_param(r, "migration");
+    const char *bucket = admin_param(r, "bucket");
+    const char *remote = admin_param(r, "migration");
     int rc = remote != NULL ? put_migration(r, remote, err) : 0;
 
     if (rc != 0) {
@@ -101,7 +102,7 @@ int admin_moves(struct request *r, struct err *err)
 
 static const char *bucket_of(struct request *r)
 {
-    const char *bucket = request_param(r, "bucket");
+    const char *bucket = admin_param(r, "bucket");
     const char *why = "is required";
 
     if (bucket == NULL || !s3_bucket_name_valid(bucket, &why)) {
@@ -111,35 +112,17 @@ static const char *bucket_of(struct request *r)
     return bucket;
 }
 
-/* Sets *@out to the place in @words of the parameter @name. */
-static bool choose(struct request *r, const char *name,
-                   const char *const *words, size_t count, size_t *out)
+/* Returns the place in @words of the parameter @name. */
+static size_t place_of(const struct request *r, const char *name,
+                       const char *const *words, size_t count)
 {
-    const char *value = request_param(r, name);
-    struct buf all = {0};
+    size_t i = 0;
 
-    for (*out = 0; value != NULL && *out < count; ++*out) {
-        if (strcmp(value, words[*out]) == 0) {
-            return true;
-        }
+    while (i < count && strcmp(admin_param_text(r, name), words[i]) != 0) {
+        i++;
     }
-    for (size_t i = 0; i < count; i++) {
-        buf_printf(&all, "%s%s", i > 0 ? ", " : "", words[i]);
-    }
-    reply_error(r, S3_InvalidArgument, "%s: must be one of %s", name,
-                (const char *)all.data);
-    buf_free(&all);
-    return false;
-}
-
-static const char *remote_of(struct request *r)
-{
-    const char *name = request_param(r, "remote");
-
-    if (name == NULL) {
-        reply_error(r, S3_InvalidArgument, "remote: is required");
-    }
-    return name;
+    CHECK(i < count); /* the route's row allows no other word */
+    return i;
 }
 
 /* ---- requests ---- */
@@ -199,14 +182,11 @@ static int add_key_of(struct request *r, const struct meta_remote *remote,
 
 static int keep_key(struct request *r, struct err *err)
 {
-    const char *name = remote_of(r);
+    const char *name = admin_param(r, "remote");
     struct meta_remote remote = {0};
     bool added = false;
     int rc;
 
-    if (name == NULL) {
-        return ADMIN_REPLIED;
-    }
     rc = move_get_remote(r->store, name, &remote, err);
     rc = rc == 0 ? add_key_of(r, &remote, &added, err) : rc;
     if (rc == 0) {
@@ -270,29 +250,22 @@ static void warn_of_start(struct request *r, const struct move_request *m)
 static int order_move(struct request *r, struct err *err)
 {
     struct command_actor actor;
-    struct move_request m = {.force = admin_switch_is_true(r, "force"),
-                             .bytes = admin_switch_is_true(r, "bytes"),
-                             .sets_rate = request_param(r, "rate") != NULL,
-                             .left_out = request_param(r, "left_out"),
-                             .all_buckets = admin_switch_is_true(r, "all"),
-                             .copies_rules = admin_switch_is_true(r, "rules"),
-                             .no_events = admin_switch_is_true(r, "no_events"),
+    struct move_request m = {.force = admin_boolean(r, "force"),
+                             .bytes = admin_boolean(r, "bytes"),
+                             .sets_rate = admin_has(r, "rate"),
+                             .left_out = admin_param(r, "left_out"),
+                             .all_buckets = admin_boolean(r, "all"),
+                             .copies_rules = admin_boolean(r, "rules"),
+                             .no_events = admin_boolean(r, "no_events"),
+                             .remote = admin_param(r, "remote"),
+                             .rate = admin_number(r, "rate"),
                              .actor = &actor};
-    size_t verb;
     int rc;
 
-    if ((m.bucket = bucket_of(r)) == NULL ||
-        (m.remote = remote_of(r)) == NULL ||
-        !choose(r, "action", move_verbs, MOVE_VERBS, &verb) ||
-        !request_param_u64(r, "rate", 0, 0, MOVE_RATE_MAX, &m.rate)) {
+    if ((m.bucket = bucket_of(r)) == NULL) {
         return ADMIN_REPLIED;
     }
-    m.verb = (enum move_verb)verb;
-    if ((m.sets_rate || m.no_events) && m.verb != MOVE_DO_START) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s: applies only to the action \"start\"",
-                       m.sets_rate ? "rate" : "no_events");
-    }
+    m.verb = (enum move_verb)place_of(r, "action", move_verbs, MOVE_VERBS);
     request_who(r, &actor);
     rc = move_request(r->store, &m, err);
     if (rc == 0 && m.verb == MOVE_DO_START) {
@@ -303,13 +276,14 @@ static int order_move(struct request *r, struct err *err)
 
 static int record_stage(struct request *r, struct err *err)
 {
-    const char *remote = remote_of(r);
-    size_t stage;
+    const char *remote = admin_param(r, "remote");
 
-    if (remote == NULL ||
-        !choose(r, "stage", migration_stages, META_MIGRATION_STAGES, &stage)) {
-        return ADMIN_REPLIED;
+    if (!admin_has(r, "stage")) {
+        return err_set(err, ERR_BAD_INPUT, "stage: is missing");
     }
+    size_t stage =
+        place_of(r, "stage", migration_stages, META_MIGRATION_STAGES);
+
     return admin_show_error(
         r,
         migration_advance(r->store, remote, (enum meta_migration_stage)stage,
@@ -319,7 +293,7 @@ static int record_stage(struct request *r, struct err *err)
 
 int admin_move(struct request *r, struct err *err)
 {
-    const char *action = request_param_text(r, "action");
+    const char *action = admin_param_text(r, "action");
 
     if (strcmp(action, "keep-key") == 0) {
         return keep_key(r, err);
@@ -347,32 +321,24 @@ int admin_move_proof(struct request *r, struct err *err)
 /* Relays one of the few lists that a move needs of another Godwit. */
 static int relay_list(struct request *r, const char *remote, struct err *err)
 {
-    static const char *const lists[] = {"usage", "erasures", "devices",
-                                        "devices/groups"};
-    const char *id = request_param(r, "id");
-    const char *const pairs[] = {
-        "after", request_param(r, "after"),     "id", id,
-        "left",  id != NULL ? "devices" : NULL, NULL};
-    size_t which = 0;
-    char *path;
-    int rc;
+    uint64_t id = admin_number(r, "id");
+    const char *const *pairs =
+        STRINGS("after", admin_param(r, "after"), "id",
+                id > 0 ? DECIMAL(id) : NULL, "left", id > 0 ? "devices" : NULL);
+    char *path = mem_printf("/-/%s", admin_param_text(r, "list"));
+    int rc = move_ask_godwit(r->store, remote, path, pairs, r->json, err);
 
-    if (!choose(r, "list", lists, COUNT(lists), &which)) {
-        return ADMIN_REPLIED;
-    }
-    path = mem_printf("/-/%s", lists[which]);
-    rc = move_ask_godwit(r->store, remote, path, pairs, r->json, err);
     free(path);
     return admin_show_error(r, rc, err);
 }
 
-static int put_size(struct request *r, struct err *err)
+static int put_size(struct request *r, const char *remote, struct err *err)
 {
-    const char *remote, *bucket;
+    const char *bucket = bucket_of(r);
     struct move_size size;
     int rc;
 
-    if ((remote = remote_of(r)) == NULL || (bucket = bucket_of(r)) == NULL) {
+    if (bucket == NULL) {
         return ADMIN_REPLIED;
     }
     rc = move_measure(r->store, remote, bucket, &size, err);
@@ -399,45 +365,26 @@ static int put_count(struct request *r, struct err *err)
 
 int admin_move_source(struct request *r, struct err *err)
 {
-    static const char *const settings[] = {"versioning",
-                                           "object-lock",
-                                           "policy",
-                                           "lifecycle",
-                                           "cors",
-                                           "tagging",
-                                           "website",
-                                           "encryption",
-                                           "notification",
-                                           "replication",
-                                           "quota",
-                                           "acl",
-                                           "publicAccessBlock",
-                                           "ownershipControls",
-                                           "logging",
-                                           "inventory",
-                                           "uploads",
-                                           "rules"};
-    const char *bucket = request_param(r, "bucket");
-    const char *remote;
-    size_t which = 0;
-    int rc;
+    const char *bucket = admin_param(r, "bucket");
+    const char *remote = admin_param(r, "remote");
 
-    if (admin_switch_is_true(r, "space")) {
-        return put_size(r, err);
-    }
-    if (admin_switch_is_true(r, "count")) {
+    if (admin_boolean(r, "count")) {
         return put_count(r, err);
     }
-    if ((remote = remote_of(r)) == NULL ||
-        (bucket != NULL &&
-         (bucket_of(r) == NULL ||
-          !choose(r, "setting", settings, COUNT(settings), &which)))) {
-        return ADMIN_REPLIED;
+    if (remote == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "remote: is missing");
     }
-    if (request_param(r, "list") != NULL) {
+    if (admin_boolean(r, "space")) {
+        return put_size(r, remote, err);
+    }
+    if (admin_has(r, "list")) {
         return relay_list(r, remote, err);
     }
-    rc = move_ask_remote(r->store, remote, bucket, settings[which], r->json,
-                         err);
+    if (bucket != NULL && bucket_of(r) == NULL) {
+        return ADMIN_REPLIED;
+    }
+    int rc = move_ask_remote(r->store, remote, bucket,
+                             admin_param_text(r, "setting"), r->json, err);
+
     return admin_show_error(r, rc, err);
 }

@@ -9,7 +9,7 @@
 #include "client/http_endpoint.h"
 #include "crypto/tls/ca_bundle.h"
 #include "gateway/admin/admin.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/meta_link.h"
@@ -405,20 +405,17 @@ static int apply_wish(struct request *r, struct wish *w, struct err *err)
 
 int admin_remote_put(struct request *r, struct err *err)
 {
-    struct wish w = {.name = "", .accept = ""};
-    const struct admin_member members[] = {
-        {"name", &w.name},     {"url", &w.url},
-        {"region", &w.region}, {"access_key", &w.access_key},
-        {"secret", &w.secret}, {"users", &w.users},
-        {"accept", &w.accept}, {"assume", &w.assume},
-        {"ca", &w.ca},         {0}};
-    int rc;
+    struct wish w = {.name = admin_member_text(r, "name", ""),
+                     .url = admin_member_text(r, "url", NULL),
+                     .region = admin_member_text(r, "region", NULL),
+                     .access_key = admin_member_text(r, "access_key", NULL),
+                     .secret = admin_member_text(r, "secret", NULL),
+                     .users = admin_member_text(r, "users", NULL),
+                     .accept = admin_member_text(r, "accept", ""),
+                     .assume = admin_member_text(r, "assume", NULL),
+                     .ca = admin_member_text(r, "ca", NULL)};
+    int rc = check_name(r, w.name, err);
 
-    if (admin_read_body(r, members, err) != 0 ||
-        !fits("name", w.name, 1, META_REMOTE_NAME_MAX, err)) {
-        return ERR_BAD_INPUT;
-    }
-    rc = check_name(r, w.name, err);
     return rc == 0 ? change_remote(r, &w, apply_wish, err) : rc;
 }
 
@@ -450,21 +447,16 @@ static int trust(struct request *r, struct wish *w, struct err *err)
 
 int admin_remote_trust(struct request *r, struct err *err)
 {
-    struct wish w = {.name = ""};
-    const struct admin_member members[] = {
-        {"name", &w.name}, {"ca", &w.ca}, {0}};
-    int rc = admin_read_body(r, members, err);
+    struct wish w = {.name = admin_member_text(r, "name", ""),
+                     .ca = admin_member_text(r, "ca", "")};
+    int rc = check_name(r, w.name, err);
 
-    if (rc == 0 && w.ca == NULL) {
-        rc = err_set(err, ERR_BAD_INPUT, "ca: is missing");
-    }
-    rc = rc == 0 ? check_name(r, w.name, err) : rc;
     return rc == 0 ? change_remote(r, &w, trust, err) : rc;
 }
 
 int admin_remote_accept(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    const char *name = admin_param_text(r, "name");
     struct meta_remote remote = {0};
     struct command_actor actor;
     int rc = check_name(r, name, err);
@@ -488,8 +480,8 @@ int admin_remote_accept(struct request *r, struct err *err)
 /* ?name of the remote, ?bucket, and ?lock for a bucket that is created. */
 int admin_remote_bucket(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
-    const char *bucket = request_param_text(r, "bucket"), *why;
+    const char *name = admin_param_text(r, "name");
+    const char *bucket = admin_param_text(r, "bucket"), *why;
     struct meta_remote remote = {0};
     bool created = false;
     int rc = check_name(r, name, err);
@@ -498,9 +490,9 @@ int admin_remote_bucket(struct request *r, struct err *err)
         rc = err_set(err, ERR_BAD_INPUT, "bucket: %s", why);
     }
     rc = rc == 0 ? meta_remote_get(r->store->meta, name, &remote, err) : rc;
-    if (rc == 0 && remote_prepare_bucket(r->store, &remote, bucket,
-                                         admin_switch_is_true(r, "lock"),
-                                         &created, err) != 0) {
+    if (rc == 0 &&
+        remote_prepare_bucket(r->store, &remote, bucket,
+                              admin_boolean(r, "lock"), &created, err) != 0) {
         rc = err_wrap(err, ERR_PRECONDITION, "%s/%s", name, bucket);
     }
     json_write_bool(r->json, "created", created);
@@ -512,7 +504,7 @@ int admin_remote_bucket(struct request *r, struct err *err)
 
 int admin_remote_remove(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    const char *name = admin_param_text(r, "name");
     int rc = check_name(r, name, err);
 
     if (rc == 0) {

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/json/json_write.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "cluster/ca_cert.h"
 #include "gateway/access/audit_request.h"
@@ -11,7 +12,7 @@
 #include "gateway/admin/privacy/successors.h"
 #include "gateway/edge/former_erasures.h"
 #include "gateway/gateway_internal.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
@@ -23,10 +24,6 @@
 #include "store/remotes/sites/site_group.h"
 #include "store/remotes/sites/site_rules.h"
 #include "store/store.h"
-
-/* Most clients wait a minute for an answer. */
-#define ERASURES_DEFAULT_MS 15000
-#define ERASURES_MAX_MS 86400000
 
 static int show_error(struct request *r, int rc, const struct err *err)
 {
@@ -54,7 +51,7 @@ static int after_order(struct request *r, const char *operation, int rc,
 
 int admin_site(struct request *r, struct err *err)
 {
-    bool alone = admin_switch_is_true(r, "alone");
+    bool alone = admin_boolean(r, "alone");
 
     return show_error(r, site_status(r->store, alone, r->json, err), err);
 }
@@ -95,46 +92,35 @@ static int join(struct request *r, struct site_join j, struct err *err)
 
 int admin_site_join(struct request *r, struct err *err)
 {
-    /* The limits of the members that are required, which come first. */
-    static const size_t max[] = {META_REMOTE_URL_MAX, META_REMOTE_REGION_MAX,
-                                 META_ACCESS_KEY_MAX, META_SECRET_KEY_MAX,
-                                 META_REMOTE_URL_MAX};
-    struct site_join j = {
-        .ca = "",
-        .own_ca = "",
-        .shares_rules = admin_switch_is_true(r, "share-rules")};
-    const struct admin_member members[] = {{"url", &j.url},
-                                           {"region", &j.region},
-                                           {"access_key", &j.access_key},
-                                           {"secret", &j.secret},
-                                           {"own_url", &j.own_url},
-                                           {"ca", &j.ca},
-                                           {"own_ca", &j.own_ca},
-                                           {0}};
-    int rc = admin_read_body(r, members, err);
+    const struct site_join j = {
+        .url = admin_member_text(r, "url", ""),
+        .region = admin_member_text(r, "region", ""),
+        .access_key = admin_member_text(r, "access_key", ""),
+        .secret = admin_member_text(r, "secret", ""),
+        .own_url = admin_member_text(r, "own_url", ""),
+        .ca = admin_member_text(r, "ca", ""),
+        .own_ca = admin_member_text(r, "own_ca", ""),
+        .shares_rules = admin_boolean(r, "share-rules"),
+        .erasures_timeout_ms = admin_number(r, "erasures_timeout_ms")};
 
-    for (size_t i = 0; i < sizeof max / sizeof max[0] && rc == 0; i++) {
-        const char *text = *members[i].text;
-        size_t len = text != NULL ? strlen(text) : 0;
-        if (len == 0 || len > max[i] || text_has_control(text, len)) {
-            rc = err_set(err, ERR_BAD_INPUT,
-                         "%s: must have 1 to %zu printable characters",
-                         members[i].name, max[i]);
+    for (const char *const *name =
+             STRINGS("url", "region", "access_key", "secret", "own_url");
+         *name != NULL; name++) {
+        const char *text = admin_member_text(r, *name, "");
+
+        if (text_has_control(text, strlen(text))) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "%s: must have only printable characters", *name);
         }
     }
-    if (rc == 0 &&
-        !request_param_u64(r, "erasures_timeout_ms", ERASURES_DEFAULT_MS, 0,
-                           ERASURES_MAX_MS, &j.erasures_timeout_ms)) {
-        return ADMIN_REPLIED;
-    }
-    return rc == 0 ? after_order(r, "SITE_JOIN", join(r, j, err), err) : rc;
+    return after_order(r, "SITE_JOIN", join(r, j, err), err);
 }
 
 int admin_site_leave(struct request *r, struct err *err)
 {
     struct buf lines = {0};
-    int rc = site_leave(r->store, request_param(r, "id"),
-                        admin_switch_is_true(r, "force"), &lines, err);
+    int rc = site_leave(r->store, admin_param(r, "id"),
+                        admin_boolean(r, "force"), &lines, err);
 
     notices_take_lines(r, &lines);
     return after_order(r, "SITE_LEAVE", rc, err);
@@ -148,7 +134,7 @@ int admin_site_rotate(struct request *r, struct err *err)
 int admin_site_offer(struct request *r, struct err *err)
 {
     struct buf *items = &r->reply_body;
-    int rc = admin_switch_is_true(r, "stored")
+    int rc = admin_boolean(r, "stored")
                  ? site_offer_stored(r->store, items, err)
                  : site_offer(r->store, items, err);
 
@@ -180,7 +166,7 @@ static int answer_erasures(struct request *r, const char *bucket,
 
 int admin_site_invite(struct request *r, struct err *err)
 {
-    const char *bucket = request_param(r, "bucket");
+    const char *bucket = admin_param(r, "bucket");
 
     if (bucket != NULL) {
         return answer_erasures(r, bucket, err);
@@ -212,43 +198,34 @@ int admin_site_rules(struct request *r, struct err *err)
 static int answer_former_device(struct request *r, struct err *err)
 {
     struct former_enrolment f = {
-        .ca = request_param_text(r, "ca"),
-        .place = {.device = request_param_text(r, "device"),
-                  .bucket = request_param_text(r, "bucket"),
-                  .prefix = request_param_text(r, "key")}};
+        .ca = admin_param_text(r, "ca"),
+        .number = admin_number(r, "number"),
+        .place = {.device = admin_param_text(r, "device"),
+                  .bucket = admin_param_text(r, "bucket"),
+                  .prefix = admin_param_text(r, "key")}};
 
-    if (!request_param_u64(r, "number", 0, 0, INT64_MAX, &f.number)) {
-        return ADMIN_REPLIED;
-    }
     return former_erasures_answer_site(r->store, r->gateway->tls, &f, r->json,
                                        err);
 }
 
 int admin_site_devices(struct request *r, struct err *err)
 {
-    struct meta_erase e = {.bucket = (char *)request_param(r, "bucket"),
-                           .key = (char *)request_param_text(r, "key"),
-                           .value = (char *)request_param_text(r, "device")};
+    struct meta_erase e = {.bucket = (char *)admin_param(r, "bucket"),
+                           .key = (char *)admin_param_text(r, "key"),
+                           .value = (char *)admin_param_text(r, "device")};
     uint64_t selector =
         *e.value != '\0' ? META_ERASE_DEVICE : META_ERASE_SUBJECT;
-    uint64_t age_ms = 0;
+    uint64_t age_ms = admin_number(r, "age");
 
-    if (e.bucket == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "bucket: is required");
-    }
-    if (request_param(r, "enrolled") != NULL) {
+    if (admin_boolean(r, "enrolled")) {
         return successors_answer(r->store, e.bucket, r->json, err);
     }
-    if (request_param(r, "ca") != NULL) {
+    if (admin_param(r, "ca") != NULL) {
         return answer_former_device(r, err);
     }
-    if (!request_param_u64(r, "age", 0, 0, INT64_MAX, &age_ms) ||
-        !request_param_u64(r, "selector", selector, META_ERASE_VERSION,
-                           META_ERASE_DEVICE, &selector)) {
-        return ADMIN_REPLIED;
-    }
-    e.selector = (enum meta_erase_selector)selector;
+    e.selector =
+        (enum meta_erase_selector)admin_number_or(r, "selector", selector);
     e.created_ms = r->time_ms > age_ms ? r->time_ms - age_ms : 0;
-    return subject_answer_site(r->store, &e, request_param(r, "selection"),
+    return subject_answer_site(r->store, &e, admin_param(r, "selection"),
                                r->json, err);
 }

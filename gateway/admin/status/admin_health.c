@@ -7,6 +7,7 @@
 #include "base/json/json_write.h"
 #include "cluster/cluster.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_row.h"
 #include "gateway/http/request.h"
 #include "store/health/health.h"
 #include "store/store.h"
@@ -140,7 +141,7 @@ bool admin_health_json(struct store *store, const struct findings *found,
 void admin_health(struct request *r)
 {
     struct json_writer w = json_write_start(&r->reply_body);
-    bool detail = request_param(r, "detail") != NULL;
+    bool detail = admin_row_boolean(request_param(r, "detail")) != ADMIN_OFF;
     struct health health;
     bool passes;
 

@@ -16,7 +16,7 @@
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "gateway/http/watches.h"
 
@@ -24,7 +24,6 @@
  * can hold. */
 #define ANSWER_BYTES_MAX ((size_t)16 << 20)
 #define ASK_MS 2000
-#define LEAST_MS_MAX 86400000
 
 /* ---- between servers (cluster/topics.h) ---- */
 
@@ -87,39 +86,19 @@ static const struct topic topic = {TOPIC_TRACE, ASK_MS, answer};
 
 /* ---- the route ---- */
 
-static int read_text(struct request *r, const char *name, char *out,
-                     struct err *err)
-{
-    const char *text = request_param_text(r, name);
-
-    if (strlen(text) > WATCH_TEXT_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "%s: may have at most %d bytes",
-                       name, WATCH_TEXT_MAX);
-    }
-    strcpy(out, text);
-    return 0;
-}
-
 static int read_filter(struct request *r, struct watch_filter *f,
                        struct err *err)
 {
-    uint64_t least_ms;
-
-    if (read_text(r, "bucket", f->bucket, err) != 0 ||
-        read_text(r, "user", f->user, err) != 0 ||
-        read_text(r, "status", f->status, err) != 0) {
-        return ERR_BAD_INPUT;
-    }
+    snprintf(f->bucket, sizeof f->bucket, "%s", admin_param_text(r, "bucket"));
+    snprintf(f->user, sizeof f->user, "%s", admin_param_text(r, "user"));
+    snprintf(f->status, sizeof f->status, "%s", admin_param_text(r, "status"));
     if (f->status[0] != '\0' && !watch_status_is_valid(f->status)) {
         return err_set(err, ERR_BAD_INPUT,
                        "status: must be a list of HTTP statuses or their "
                        "classes, such as 403,5xx");
     }
-    if (!request_param_u64(r, "least_ms", 0, 0, LEAST_MS_MAX, &least_ms)) {
-        return ADMIN_REPLIED;
-    }
-    f->least_us = least_ms * 1000;
-    f->public_routes = admin_switch_is_true(r, "all");
+    f->least_us = admin_number(r, "least_ms") * 1000;
+    f->public_routes = admin_boolean(r, "all");
     return 0;
 }
 
@@ -159,7 +138,7 @@ static size_t room_of(const struct store *store)
 
 int admin_trace(struct request *r, struct err *err)
 {
-    const char *id = request_param_text(r, "watcher");
+    const char *id = admin_param_text(r, "watcher");
     struct topic_answers all;
     struct watch_filter filter;
     struct buf question = {0};

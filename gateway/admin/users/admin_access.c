@@ -10,6 +10,7 @@
 #include "gateway/access/sts/iam_role.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/users/meta_account.h"
@@ -146,7 +147,7 @@ static void put_line(void *writer, const struct review_line *line)
 
 static int take_place(struct request *r, struct asking *a, struct err *err)
 {
-    const char *path = path_of(request_param_text(r, "resource"));
+    const char *path = path_of(admin_param_text(r, "resource"));
     int rc = path != NULL ? take_path(a, path, err)
                           : err_set(err, ERR_BAD_INPUT,
                                     "resource: must be s3://BUCKET[/KEY]");
@@ -254,8 +255,8 @@ static int take_s3(struct request *r, struct asking *a, const char *name,
 
 static int take_action(struct request *r, struct asking *a, struct err *err)
 {
-    const char *action = request_param_text(r, "action"),
-               *resource = request_param_text(r, "resource");
+    const char *action = admin_param_text(r, "action"),
+               *resource = admin_param_text(r, "resource");
     const char *s3 = s3_action_spelling(
         strncasecmp(action, "s3:", 3) == 0 ? action + 3 : action);
     int rc = 0;
@@ -315,7 +316,7 @@ int admin_access_can(struct request *r, struct err *err)
     int rc = meta_barrier(r->store->meta, err);
 
     rc = rc == 0 ? take_action(r, a, err) : rc;
-    rc = rc == 0 ? find_user(r, request_param_text(r, "user"), &user, err) : rc;
+    rc = rc == 0 ? find_user(r, admin_param_text(r, "user"), &user, err) : rc;
     a->q.user = user;
     if (rc == 0) {
         put_answer(r, a, r->json);

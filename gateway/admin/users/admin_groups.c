@@ -21,7 +21,7 @@
 #include "gateway/access/users/user_policies.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/usage_report.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
@@ -96,7 +96,7 @@ static bool is_imported(struct request *r, const char *row)
  * /NAME for root/NAME, or in @row an imported one. */
 static const char *name_asked(struct request *r, char row[META_USER_MAX + 1])
 {
-    const char *name = request_param_text(r, "name");
+    const char *name = admin_param_text(r, "name");
     struct meta_user group = {.policy = NULL};
     bool of_root = text_starts(name, USAGE_ROOT "/");
     bool is_free =
@@ -317,7 +317,7 @@ int admin_groups(struct request *r, struct err *err)
     size_t count = 0;
     int rc = check_meant(r, name);
 
-    if (rc == 0 && request_param(r, "removal") != NULL) {
+    if (rc == 0 && admin_boolean(r, "removal")) {
         rc = keep_restricted(r, name, NULL, true, err);
     }
     if (rc != 0) {
@@ -340,7 +340,7 @@ int admin_group_put(struct request *r, struct err *err)
     char row[META_USER_MAX + 1];
     const char *name = name_asked(r, row);
     const struct buf *policy = &r->document;
-    bool create = !admin_switch_is_on(r, "update");
+    bool create = !admin_boolean(r, "update");
     int rc;
     bool in_account = !user_row_is_account(name);
 
@@ -462,7 +462,7 @@ static int set_member(struct request *r, bool in, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    rc = find_member(r, name, request_param_text(r, "user"), &user, err);
+    rc = find_member(r, name, admin_param_text(r, "user"), &user, err);
     if (rc != 0) {
         return admin_identity_error(r, rc, err);
     }

@@ -15,6 +15,7 @@
 #include "gateway/access/sts/sts_web.h"
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/signin/directory.h"
@@ -86,24 +87,14 @@ static int apply_settings(struct request *r, struct record_row *p,
 
 static int apply_rule(struct request *r, struct record_row *p, struct err *err)
 {
-    const struct json_node *policies = json_tree_member(r->body, "policies");
-    struct buf list = {0};
-    bool good = policies != NULL && policies->kind == JSON_ARRAY;
-    int rc;
+    [[gnu::cleanup(buf_free)]] struct buf list = {};
 
     buf_str(&list, "");
-    for (const struct json_node *n = good ? policies->first : NULL; n != NULL;
-         n = n->next) {
-        good = good && n->kind == JSON_STRING && n->text[0] != '\0';
-        buf_printf(&list, "%s,", n->text);
+    JSON_EACH (policy, admin_member(r, "policies"), "") {
+        buf_printf(&list, "%s,", policy->text);
     }
-    rc = good
-             ? provider_settings_map(r->store, p,
-                                     json_text_or(r->body, "match", ""),
-                                     (const char *)list.data, err)
-             : err_set(err, ERR_BAD_INPUT, "policies: must be a list of names");
-    buf_free(&list);
-    return rc;
+    return provider_settings_map(r->store, p, admin_member_text(r, "match", ""),
+                                 (const char *)list.data, err);
 }
 
 static int add(struct request *r, struct err *err)
@@ -226,20 +217,11 @@ static int sign_out_of(struct request *r, const struct record_row *p,
 
 static int sign_out(struct request *r, struct err *err)
 {
-    const char *which = "", *user = "";
-    const struct admin_member members[] = {
-        {"provider", &which}, {"sign_out", &user}, {0}};
+    const char *which = admin_member_text(r, "provider", "");
+    const char *user = admin_member_text(r, "sign_out", "");
     struct record_row p;
-    int rc = admin_read_body(r, members, err);
+    int rc = provider_find(r->store, which, &p, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    if (which[0] == '\0' || user[0] == '\0') {
-        return err_set(err, ERR_BAD_INPUT,
-                       "provider and sign_out must not be empty");
-    }
-    rc = provider_find(r->store, which, &p, err);
     if (rc == 0) {
         rc = sign_out_of(r, &p, user, err);
     }
@@ -250,10 +232,10 @@ static int sign_out(struct request *r, struct err *err)
 /* Adds a provider; or, with ?provider=, changes its settings. */
 int admin_provider_put(struct request *r, struct err *err)
 {
-    const char *which = request_param(r, "provider");
+    const char *which = admin_param(r, "provider");
     int rc;
 
-    if (json_at(r->body, "sign_out") != NULL) {
+    if (admin_member(r, "sign_out") != NULL) {
         rc = sign_out(r, err);
     } else if (which != NULL) {
         rc = change(r, which, apply_settings, err);
@@ -265,24 +247,17 @@ int admin_provider_put(struct request *r, struct err *err)
 
 int admin_provider_map(struct request *r, struct err *err)
 {
-    const char *which = "";
-    const struct admin_member members[] = {
-        {"provider", &which}, {"match", NULL}, {"policies", NULL}, {0}};
-    int rc = admin_read_body(r, members, err);
+    int rc = change(r, admin_member_text(r, "provider", ""), apply_rule, err);
 
-    rc = rc == 0 ? change(r, which, apply_rule, err) : rc;
     return show_error(r, rc, err);
 }
 
 int admin_provider_remove(struct request *r, struct err *err)
 {
-    const char *which = request_param_text(r, "provider");
+    const char *which = admin_param_text(r, "provider");
     struct record_row p;
     int rc;
 
-    if (which[0] == '\0') {
-        return err_set(err, ERR_BAD_INPUT, "provider: is missing");
-    }
     rc = provider_find(r->store, which, &p, err);
     if (rc == 0) {
         COMMAND(&r->command, USER_REMOVE, .name = bytes_of(p.stored.name));
@@ -437,16 +412,11 @@ static int test_directory(struct request *r, const char *which,
 
 int admin_provider_test(struct request *r, struct err *err)
 {
-    const char *which = "", *token = NULL, *user = "", *password = NULL;
-    const struct admin_member members[] = {{"provider", &which},
-                                           {"token", &token},
-                                           {"user", &user},
-                                           {"password", &password},
-                                           {0}};
+    const char *which = admin_member_text(r, "provider", "");
+    const char *token = admin_member_text(r, "token", NULL);
+    const char *user = admin_member_text(r, "user", "");
+    const char *password = admin_member_text(r, "password", NULL);
 
-    if (admin_read_body(r, members, err) != 0) {
-        return ERR_BAD_INPUT;
-    }
     return token != NULL ? test_token(r, token, which, err)
                          : test_directory(r, which, user, password, err);
 }

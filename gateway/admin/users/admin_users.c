@@ -23,7 +23,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/usage_report.h"
 #include "gateway/admin/users/apply_notices.h"
-#include "gateway/http/admin_switch.h"
+#include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import.h"
@@ -38,7 +38,6 @@
 #include "store/remotes/sites/site_group.h"
 #include "store/store.h"
 
-#define NO_KEY_CHANGED "update changes no access key; use /-/keys for that"
 #define OLD_FOR "7d" /* how long a rotated key lasts by default */
 #define LIFETIME_MAX_MS ((uint64_t)36500 * 86400 * 1000) /* stays a date */
 
@@ -88,7 +87,7 @@ static void put_standing(struct request *r, const struct meta_user *u,
 /* All users, or with ?name the one that a person means by it. */
 int admin_users(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name");
+    const char *name = admin_param(r, "name");
     struct json_writer *w = r->json;
     struct meta_user *users = NULL;
     char row[META_USER_MAX + 1] = "", arn[ACCESS_ARN_MAX];
@@ -98,7 +97,7 @@ int admin_users(struct request *r, struct err *err)
 
     rc =
         rc == 0 ? meta_users_in(r->store->meta, span, &users, &count, err) : rc;
-    if (row[0] != '\0' && request_param(r, "removal") != NULL) {
+    if (row[0] != '\0' && admin_boolean(r, "removal")) {
         apply_notices_of_removal(r, row, NULL);
     }
     json_write_array(w, "users");
@@ -182,7 +181,7 @@ static int put_all_keys(struct request *r, struct json_writer *w,
  * ?own; never the secrets. */
 int admin_keys(struct request *r, struct err *err)
 {
-    const char *user = request_param(r, "user");
+    const char *user = admin_param(r, "user");
     char row[META_USER_MAX + 1];
     bool own = own_keys_are_asked(r);
     int rc = user != NULL && !own ? identities_find_user(r, user, row, err) : 0;
@@ -193,11 +192,11 @@ int admin_keys(struct request *r, struct err *err)
     json_write_array(r->json, "keys");
     if (own) {
         rc = put_keys(r, user_keys_caller(r, row), r->json, err);
-    } else if (request_param(r, "removal") != NULL) {
-        apply_notices_of_removal(r, NULL, request_param(r, "removal"));
+    } else if (admin_param(r, "removal") != NULL) {
+        apply_notices_of_removal(r, NULL, admin_param(r, "removal"));
     } else if (user != NULL) {
         rc = put_keys(r, row, r->json, err);
-    } else if (request_param(r, "all") != NULL) {
+    } else if (admin_boolean(r, "all")) {
         rc = put_all_keys(r, r->json, err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT, "user: is missing");
@@ -225,49 +224,11 @@ static void put_new_key(struct request *r, const struct user_key *key,
 /* ---- the body of a POST ---- */
 
 /* Texts of the body's members; "" for none. */
+/* A request has only the members of a user, or only those of a key. */
 struct asked {
     const char *name, *access_key, *secret_key, *policy, *account, *attach;
     const char *key_policy, *expires, *rotate, *old_for, *kind, *detach;
 };
-
-enum form { NEW_USER = 1, USER_POLICY = 2, NEW_KEY = 4, ROTATION = 8 };
-
-static int take_member(struct asked *a, const struct json_node *m,
-                       enum form form, struct err *err)
-{
-    const struct {
-        const char *name, **text;
-        unsigned forms; /* in which it may have a value */
-    } members[] = {
-        {"name", &a->name, NEW_USER | USER_POLICY | NEW_KEY},
-        {"access_key", &a->access_key,
-         NEW_USER | USER_POLICY | NEW_KEY | ROTATION},
-        {"secret_key", &a->secret_key,
-         NEW_USER | USER_POLICY | NEW_KEY | ROTATION},
-        {"policy", &a->policy, NEW_USER | USER_POLICY | NEW_KEY},
-        {"account", &a->account, NEW_USER},
-        {"attach", &a->attach, NEW_USER | USER_POLICY},
-        {"detach", &a->detach, USER_POLICY},
-        {"kind", &a->kind, NEW_USER | USER_POLICY},
-        {"key_policy", &a->key_policy, NEW_KEY},
-        {"expires", &a->expires, NEW_KEY | ROTATION},
-        {"rotate", &a->rotate, ROTATION},
-        {"old_for", &a->old_for, ROTATION},
-    };
-
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
-        if (strcmp(m->name, members[i].name) != 0 || m->kind != JSON_STRING) {
-            continue;
-        }
-        *members[i].text = m->text;
-        return (members[i].forms & form) != 0 || m->text[0] == '\0'
-                   ? 0
-                   : err_set(err, ERR_BAD_INPUT,
-                             "body: %s has no meaning in this request",
-                             m->name);
-    }
-    return err_set(err, ERR_BAD_INPUT, "body: %.64s is not known", m->name);
-}
 
 static int check_policy(struct request *r, const char *text, struct err *err)
 {
@@ -285,25 +246,36 @@ static int check_policy(struct request *r, const char *text, struct err *err)
                : admin_refuse(r, S3_MalformedPolicy, "policy: %s", err->text);
 }
 
-static int read_asked(struct request *r, enum form form, struct asked *a,
-                      struct err *err)
+static int read_user(struct request *r, struct asked *a, struct err *err)
 {
-    int rc = 0;
-
-    *a = (struct asked){"", "", "", "", "", "", "", "", "", "", "", ""};
-    for (const struct json_node *m = r->body->first; m != NULL && rc == 0;
-         m = m->next) {
-        rc = take_member(a, m, form, err);
-    }
-    if (rc == 0 && a->kind[0] != '\0' &&
+    *a = (struct asked){.name = admin_member_text(r, "name", ""),
+                        .access_key = admin_member_text(r, "access_key", ""),
+                        .secret_key = admin_member_text(r, "secret_key", ""),
+                        .policy = admin_member_text(r, "policy", ""),
+                        .account = admin_member_text(r, "account", ""),
+                        .attach = admin_member_text(r, "attach", ""),
+                        .detach = admin_member_text(r, "detach", ""),
+                        .kind = admin_member_text(r, "kind", "")};
+    if (a->kind[0] != '\0' &&
         (accounts_kind_of(a->kind) == META_ACCOUNT_UNKNOWN ||
          a->account[0] != '\0')) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "kind: must be tenant or colleague, and applies only to "
-                     "an account");
+        return err_set(err, ERR_BAD_INPUT,
+                       "kind: must be tenant or colleague, and applies only to "
+                       "an account");
     }
-    rc = rc == 0 ? check_policy(r, a->policy, err) : rc;
-    return rc == 0 ? check_policy(r, a->key_policy, err) : rc;
+    return check_policy(r, a->policy, err);
+}
+
+static int read_key(struct request *r, struct asked *a, struct err *err)
+{
+    *a = (struct asked){.name = admin_member_text(r, "name", ""),
+                        .access_key = admin_member_text(r, "access_key", ""),
+                        .secret_key = admin_member_text(r, "secret_key", ""),
+                        .key_policy = admin_member_text(r, "key_policy", ""),
+                        .expires = admin_member_text(r, "expires", ""),
+                        .rotate = admin_member_text(r, "rotate", ""),
+                        .old_for = admin_member_text(r, "old_for", "")};
+    return check_policy(r, a->key_policy, err);
 }
 
 /* ---- users ---- */
@@ -496,50 +468,12 @@ static int set_policy(struct request *r, struct asked *a,
     return identities_propose(r, err);
 }
 
-/* Returns true unless the user @name is known to have no policy of its own. */
-static bool may_have_policy(struct request *r, const char *name)
-{
-    struct meta_user user = {.policy = NULL};
-    struct iam_record record = {.path = ""};
-    char row[META_USER_MAX + 1];
-    struct err why = {{0}};
-    bool may = identities_find_user(r, name, row, &why) != 0 ||
-               meta_user_get(r->store->meta, row, &user, &why) != 0;
-
-    if (!may && user.policy != NULL) {
-        may =
-            user_row_is_account(row) ||
-            iam_record_read(user.policy, user.policy_len, &record, &why) != 0 ||
-            iam_list_find(&record.policies, USER_POLICIES_OWN) != NULL;
-    }
-    iam_record_free(&record);
-    meta_user_free(&user);
-    return may;
-}
-
-/* A program may send the body that created the user again, so a key in it is
- * only ignored. But a body with nothing else would remove the user's policy. */
-static int check_no_key(struct request *r, const struct asked *a,
-                        struct err *err)
-{
-    if (a->access_key[0] == '\0' && a->secret_key[0] == '\0') {
-        return 0;
-    }
-    if (json_tree_member(r->body, "policy") == NULL && a->kind[0] == '\0' &&
-        !changes_attached(a) && may_have_policy(r, a->name)) {
-        return err_set(err, ERR_BAD_INPUT, NO_KEY_CHANGED);
-    }
-    notices_add(r, NO_KEY_CHANGED);
-    return 0;
-}
-
 static int update_user(struct request *r, struct asked *a, struct err *err)
 {
     char row[META_USER_MAX + 1];
     struct buf others = {0};
-    int rc = check_no_key(r, a, err);
+    int rc = set_policy(r, a, row, err);
 
-    rc = rc == 0 ? set_policy(r, a, row, err) : rc;
     if (rc == 0 && a->kind[0] == '\0' &&
         (a->attach[0] == '\0' || a->detach[0] != '\0' ||
          a->policy[0] != '\0')) {
@@ -563,14 +497,14 @@ static int update_user(struct request *r, struct asked *a, struct err *err)
  * see import.h. */
 int admin_user_put(struct request *r, struct err *err)
 {
-    bool update = admin_switch_is_on(r, "update");
+    bool update = admin_boolean(r, "update");
     struct asked a;
     int rc;
 
-    if (request_param(r, "import") != NULL) {
+    if (admin_param(r, "import") != NULL) {
         return admin_identity_error(r, import_request(r, err), err);
     }
-    rc = read_asked(r, update ? USER_POLICY : NEW_USER, &a, err);
+    rc = read_user(r, &a, err);
     if (rc == 0) {
         rc = update ? update_user(r, &a, err) : add_user(r, &a, err);
     }
@@ -580,7 +514,7 @@ int admin_user_put(struct request *r, struct err *err)
 /* Also of a user or role of an account (iam_record.h): ACCOUNT/NAME. */
 int admin_user_remove(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    const char *name = admin_param_text(r, "name");
     char row[META_USER_MAX + 1];
     int rc;
 
@@ -658,11 +592,6 @@ static int add_key(struct request *r, const struct asked *a, const char *user,
 {
     uint64_t *end_ms = &key->terms.expires_ms;
 
-    if (a->policy[0] != '\0') {
-        return err_set(err, ERR_BAD_INPUT,
-                       "policy: this field does not restrict an access key; "
-                       "use key_policy instead");
-    }
     if (a->expires[0] != '\0' &&
         read_end(r, "expires", a->expires, end_ms, err) != 0) {
         return ERR_BAD_INPUT;
@@ -735,11 +664,7 @@ static int find_key_user(struct request *r, const char *name,
 
     if (own_keys_are_asked(r)) {
         user_keys_caller(r, row);
-        return name[0] == '\0'
-                   ? 0
-                   : err_set(
-                         err, ERR_BAD_INPUT,
-                         "name: cannot be combined with the parameter \"own\"");
+        return 0;
     }
     if (strcmp(name, META_ROOT_USER) != 0) {
         rc = check_name(r, name, true, err);
@@ -750,10 +675,9 @@ static int find_key_user(struct request *r, const char *name,
 int admin_key_put(struct request *r, struct err *err)
 {
     struct user_key key = {.inactive = false}, old = {.inactive = false};
-    bool rotates = json_tree_member(r->body, "rotate") != NULL;
     char row[META_USER_MAX + 1];
     struct asked a;
-    int rc = read_asked(r, rotates ? ROTATION : NEW_KEY, &a, err);
+    int rc = read_key(r, &a, err);
 
     if (rc == 0 && a.rotate[0] != '\0') {
         rc = rotate_key(r, &a, &key, &old, err);
@@ -772,7 +696,7 @@ int admin_key_put(struct request *r, struct err *err)
 
 int admin_key_remove(struct request *r, struct err *err)
 {
-    const char *access_key = request_param_text(r, "access_key");
+    const char *access_key = admin_param_text(r, "access_key");
     struct user_key key;
     int rc;
 

@@ -158,7 +158,7 @@ def test_one_version_uncovers_the_next_unless_that_is_forbidden(ends):
         here.drain()
         assert current(here, "k") == current(there, "k") == served
     assert here.keys("DeleteMarkers") == there.keys("DeleteMarkers") == ["k"]
-    assert b"every version" in here.cli("erase", url(here, "k"), "--hide-older", "--dry-run").stderr
+    assert b"every version" in here.cli("erase", url(here, "k"), "--hide-older", check=False).stderr
 
 
 @pytest.mark.parametrize("remote", ["godwit", "plain"])

@@ -58,7 +58,7 @@ def test_a_dry_run_tells_a_reader_only_of_what_it_may_list(server, s3, tmp_path,
 
     root = server.raw()
     reply = S3(root.host, root.port, *keys).request(
-        "POST", path="/-/policy", query={"dry-run": "", "slice": "1", "prefix": "own/"},
+        "POST", path="/-/policy", query={"dry-run": "", "slice": "1"},
         body=json.dumps(document(bucket, UNSEALED)).encode())
     assert (reply.status, PRIVATE.encode() in reply.body, "versions" in json.loads(reply.body)) == (200, sees, sees)
     assert (server.cli("policy", "apply", path, env=env, check=False).returncode == 0) == (name == "changer")

@@ -1,17 +1,20 @@
-"""Goal: the admin API names a member of a request that is misspelt or has the wrong
-type. It does no more than a request says, and reports no success for less.
+"""Goal: the admin API refuses a parameter or member that a route does not take, or that has
+the wrong type. It does no more than a request says, and reports no success for less.
 
 Method: signed requests to one server.
 """
 import json
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from urllib.parse import parse_qsl
 
 import pytest
+import yaml
 
+from rig import ROOT
 from rig.s3.s3http import S3
 from rig.s3.sigv4 import UNSIGNED
-from rig.server import Server
+from rig.server import Server, free_port
 
 TARGET = {"name": "hook", "url": "https://hook.invalid/"}
 
@@ -27,14 +30,19 @@ def post(store, path, body):
     return store.raw().request("POST", path="/-/" + path, body=json.dumps(body).encode())
 
 
-@pytest.mark.parametrize("path", [
-    "users", "keys", "events", "remotes", "remotes/ca", "site", "providers/rules",
-    "providers/test", "devices", "devices/groups"])
-def test_a_misspelt_member_is_named(store, path):
-    reply = post(store, path, {"nmae": "a"})
-    assert reply.status == 400 and b"nmae" in reply.body
-    reply = post(store, path, [])
-    assert reply.status == 400 and b"must be a JSON object" in reply.body
+def test_every_route_refuses_what_it_does_not_take():
+    paths = yaml.load((ROOT / "docs/openapi.yaml").read_text(), yaml.CSafeLoader)["paths"]
+    routes = [(method.upper(), path.removeprefix("/-/"), about.get("requestBody"))
+              for path, item in paths.items() for method, about in item.items() if "security" not in about]
+    assert len(routes) > 90
+    with closing(Server(flags=("--cluster", f"127.0.0.1:{free_port()}"))) as s:
+        for method, path, body in routes:
+            refused(ask(s.raw(), method, path + "?nmae=a", body and {}), "nmae: this parameter is not known")
+            if body is None:
+                refused(ask(s.raw(), method, path, {"name": "a"}), "body: this route takes none")
+            elif body.get("required"):
+                refused(ask(s.raw(), method, path, {"nmae": "a"}), "nmae: this member is not known")
+                refused(ask(s.raw(), method, path, []), "must be a JSON object")
 
 
 @pytest.mark.parametrize("path, member", [
@@ -45,8 +53,8 @@ def test_a_member_of_the_wrong_type_is_named(store, path, member):
     assert reply.status == 400 and f"{member}: must be".encode() in reply.body
 
 
-@pytest.mark.parametrize("room, taken", [(5, 5), ("6", 6), (None, 100000)])
-def test_what_releases_accepted_is_accepted(store, room, taken):
+@pytest.mark.parametrize("room, taken", [(5, 5), (None, 100000)])
+def test_a_number_that_is_null_has_its_default(store, room, taken):
     assert post(store, "events", {**TARGET, "room": room}).status == 200
     listed = json.loads(store.raw().request("GET", path="/-/events").body)
     assert listed["targets"][0]["room"] == taken
@@ -81,6 +89,10 @@ def answer(client, method, url, body=None):
     return json.loads(reply.body)
 
 
+def refused(reply, why):
+    assert reply.status == 400 and why.encode() in reply.body, reply.body
+
+
 def allowing(*actions):
     return json.dumps({"Statement": [{"Effect": "Allow", "Action": actions, "Resource": "*"}]})
 
@@ -97,8 +109,10 @@ def root(store):
 @pytest.mark.parametrize("query, named", [
     ("prefix=p/&value=ann", "value"), ("prefix=p/&field=&value=ann", "value"), ("field=who", "value"), ("subject=", "subject"),
     ("key=a&versionId=null", "versionId"), ("prefix=p/&Subject=ann", "Subject"), ("key=a&key=b", "key"),
-    ("key=a&version=null&hide_older", "hide_older"), ("start=1&dry-run", "no dry run"),
-    ("prefix=p/&dry_run", "dry_run"), ("prefix=" + "p" * 1025, "too long")], ids=lambda text: text[:30])
+    ("key=a&version=null&hide_older", "hide_older"), ("start=1&dry-run", "start: cannot be combined with"),
+    ("prefix=p/&dry=true", "dry: this parameter is not known"), ("prefix=p/&dry-run=maybe", "must be true or false"),
+    ("prefix=p/&names=5", "names: requires dry-run"), ("key=a&hide-older", "hide-older: requires version"),
+    ("prefix=p/&dry_run", "dry_run"), ("prefix=" + "p" * 1025, "is longer than 1024")], ids=lambda text: text[:30])
 def test_an_erasure_leaves_out_no_part_of_its_selection(root, query, named):
     before = len(answer(root, "GET", "erasures")["erasures"])
     reply = ask(root, "POST", "erasures?bucket=people&" + query)
@@ -107,7 +121,7 @@ def test_an_erasure_leaves_out_no_part_of_its_selection(root, query, named):
 
 
 def test_an_erasure_takes_parameters_that_select_nothing(root):
-    answer(root, "POST", "erasures?bucket=people&key=a&field=&value=&ticket=7&bucket_id=7")
+    answer(root, "POST", "erasures?bucket=people&key=a&field=&value=")
 
 
 def test_the_command_warns_of_a_subject_without_a_value(store, root):
@@ -120,7 +134,14 @@ def test_a_dry_run_is_never_carried_out(root):
     assert ask(root, "POST", "policy?dryrun", {"version": 1, "bucket": "people", "subject": "other"}).status == 400
     assert ask(root, "DELETE", "policy?bucket=people&dry-run").status == 400
     assert answer(root, "GET", "policy?bucket=people") == before
-    answer(root, "POST", "users?dry-run=false", {"name": "real"})
+
+
+def test_a_reader_of_policies_may_make_only_a_dry_run(store, root):
+    user = answer(root, "POST", "users", {"name": "reviewer", "account": "root", "policy": allowing("godwit:AdminPolicy")})
+    reviewer = S3(store.host, store.port, user["access_key"], user["secret_key"])
+    policy = {"version": 1, "bucket": "people", "subject": "other"}
+    assert [ask(reviewer, "POST", "policy?dry-run=" + word, policy).status for word in ("", "false", "maybe")] == [200, 403, 403]
+    assert answer(root, "GET", "policy?bucket=people")["policy"]["subject"] == "who"
 
 
 def test_a_switch_that_is_false_is_off(root):
@@ -148,31 +169,28 @@ def test_a_required_boolean_has_the_same_words(root):
     assert [ask(root, "POST", job + word).status for word in ("True", "0", "", "maybe")] == [200, 200, 400, 400]
 
 
-@pytest.mark.parametrize("url, body, notice", [
-    ("erasures?bucket=people&key=a&dry-run=false", None, "dry-run is on"), ("apply?user=checked&check=0", {}, "check is on"),
-    ("jobs/run?name=purge&wait=yes", None, "wait was taken as false")])
-def test_a_switch_that_does_not_follow_its_value_says_so(root, url, body, notice):
-    assert notice in answer(root, "POST", url, body)["notices"][0]
+def test_a_dry_run_that_is_off_is_none(root):
+    assert "id" in answer(root, "POST", "erasures?bucket=people&key=a&dry-run=false")
+    assert "id" not in answer(root, "POST", "erasures?bucket=people&key=a&dry-run=TRUE")
 
 
 def test_a_second_change_in_a_request_is_not_dropped(root):
     answer(root, "POST", "audit?checkpoint&level=writes")
     assert answer(root, "GET", "audit?state")["level"] == "writes"
-    assert "not disabled" in answer(root, "POST", "master-keys?name=b&create&disable")["notices"][0]
+    refused(ask(root, "POST", "master-keys?name=b&create&disable"), "create: cannot be combined with disable")
 
 
 def test_a_new_secret_does_not_remove_a_policy(root):
     user = {"name": "leaked", "access_key": "LEAKEDKEY", "secret_key": "leaked-secret", "policy": allowing("s3:GetObject")}
     answer(root, "POST", "users", user)
-    assert ask(root, "POST", "users?update", {"name": "leaked", "access_key": "LEAKEDKEY", "secret_key": "another-secret"}).status == 400
+    refused(ask(root, "POST", "users?update", {"name": "leaked", "secret_key": "another-secret"}), "secret_key: cannot be combined with update")
     assert answer(root, "GET", "users?name=leaked")["users"][0]["policy"] == user["policy"]
-    assert "changes no access key" in answer(root, "POST", "users?update", user)["notices"][-1]
 
 
 def test_a_key_with_the_member_policy_is_refused(root):
     answer(root, "POST", "users", {"name": "keyed"})
     reply = ask(root, "POST", "keys", {"name": "keyed", "policy": allowing("s3:GetObject")})
-    assert reply.status == 400 and b"use key_policy instead" in reply.body
+    assert reply.status == 400 and b"policy: this member is not known" in reply.body and b"key_policy" in reply.body
     assert len(answer(root, "GET", "keys?user=keyed")["keys"]) == 1
 
 
@@ -185,23 +203,16 @@ def test_a_new_account_has_a_known_kind_and_a_name_of_its_own(root):
         assert reply.status >= 400 and why in reply.body
 
 
-@pytest.mark.parametrize("name, more", [("again", {}), ("member", {"account": "root"})])
-def test_an_update_with_a_key_is_refused_only_if_it_would_remove_a_policy(root, name, more):
-    user = {"name": name, "access_key": name.upper() + "KEY", "secret_key": "the-same-secret"}
-    answer(root, "POST", "users", user | more)
-    assert "changes no access key" in answer(root, "POST", "users?update", user)["notices"][-1]
-    answer(root, "POST", "users?update", {"name": name, "policy": allowing("s3:GetObject")})
-    assert ask(root, "POST", "users?update", user).status == 400
+def test_the_parameters_of_the_last_release_are_taken(root):
+    answer(root, "GET", "status?shown")
+    assert ask(root, "GET", "site/items?rules=true").status == 200
+    refused(ask(root, "POST", "site?report=true", {}), "url: is missing")
 
 
-@pytest.mark.parametrize("url", ["apply?user=checked&check", "apply?bucket=people", "users?import=group&check"])
-def test_a_request_that_changes_nothing_may_call_itself_a_dry_run(root, url):
-    answer(root, "POST", url + "&dry-run", {"name": "checked"})
-
-
-def test_a_declared_policy_that_is_no_text_gets_a_notice(root):
-    found = answer(root, "POST", "apply?user=declared", {"policy": json.loads(allowing("s3:GetObject"))})
-    assert "policy was ignored" in found["notices"][0]
+def test_no_part_of_a_declared_user_is_ignored(root):
+    refused(ask(root, "POST", "apply?user=declared", {"policy": json.loads(allowing("s3:GetObject"))}), "policy: must be a string")
+    key = {"access_key": "DECLARED", "secret_key": "declared-secret", "expires": "1d"}
+    refused(ask(root, "POST", "apply?user=declared", {"keys": [key]}), "keys[0].expires: this member is not known")
 
 
 @pytest.mark.parametrize("more, sees", [((), False), (("s3:ListBucketVersions",), True)])
@@ -210,7 +221,7 @@ def test_readers_of_erasures_and_policies_see_only_objects_that_they_may_list(st
                                           "policy": allowing("godwit:AdminErasures", "godwit:AdminPolicy", *more)})
     reader = S3(store.host, store.port, user["access_key"], user["secret_key"])
     number = answer(root, "POST", "erasures?bucket=people&subject=ann")["id"]
-    erasure = ask(reader, "GET", f"erasures?id={number}&left").body
+    erasure = ask(reader, "GET", f"erasures?id={number}&left=all").body
     listed = answer(reader, "GET", "policy?bucket=people&key=both")["listed"]
     assert b'"joint_versions":1' in erasure and (b"both" in erasure, len(listed) == 1) == (sees, sees)
     shown = store.cli("policy", "explain", "s3://people/both",

@@ -13,6 +13,7 @@ import jsonschema
 import pytest
 import yaml
 
+import reference_openapi
 from rig import ROOT
 from rig.releases import changelog, interface
 from rig.server import Server, free_port
@@ -66,6 +67,26 @@ def test_every_path_is_told(document):
     told = {(method.upper(), path) for path, item in document["paths"].items()
             for method in item}
     assert told == served
+
+
+def test_the_inputs_are_those_of_the_rows():
+    with open(os.path.join(ROOT, reference_openapi.PAGE)) as file:
+        assert reference_openapi.page() == file.read(), "run tests/reference.py"
+
+
+def test_the_terms_of_a_row_name_its_inputs():
+    for row in reference_openapi.rows().values():
+        fields = row["params"] + row["members"]
+        known = {field["name"] for field in fields}
+        known |= {f"{field['name']}={word}" for field in fields for word in field["words"].split()}
+        for field in fields:
+            terms = f"{field['with']} {field['without']} {field.get('allows', '')}".replace("!", "").split()
+            assert set(terms) <= known, (row["operation"], field["name"])
+
+
+def test_handlers_read_their_parameters_through_the_rows():
+    """Only then does a CHECK find a parameter that is not declared. /-/health has no row."""
+    assert [path.name for path in ROOT.glob("gateway/admin/*/*.c") if "request_param" in path.read_text()] == ["admin_health.c"]
 
 
 def test_nothing_is_told_twice():

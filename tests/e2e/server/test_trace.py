@@ -137,7 +137,7 @@ def test_private_keys_are_hashed_and_the_start_is_audited(make_server, tmp_path)
     raw.request("PUT", "clinic")
     policy.write_text(json.dumps({"version": 1, "bucket": "clinic", "rules": [
         {"name": "r", "prefix": "p/", "privacy": {"names": "sealed"}}]}))
-    assert raw.request("POST", path="/-/policy", query={"bucket": "clinic"},
+    assert raw.request("POST", path="/-/policy",
                        body=policy.read_bytes()).status == 200
     s.cli("audit", "level", "all")
     with trace(s, "--bucket", "clinic") as t:
