@@ -31,7 +31,7 @@ struct agent_config {
     char *data;
     struct config_list listen;
     char *socket;
-    struct config_list watch, watch_replace, watch_latest;
+    struct config_list watch, watch_latest;
     bool watch_subfolders, watch_drop, watch_leave;
     struct sources_config sources;
     struct config_list recipient, redact_metadata, reveal_subject;
@@ -74,6 +74,7 @@ struct agent_config {
     char *log_level;
     struct {
         bool token_always;
+        struct config_list watch_replace;
     } retired; /* still obeyed, but no longer offered */
 };
 

@@ -12,6 +12,8 @@
 const struct config_row agent_table[] = {
     {"token-always", CONFIG_BOOL, AT(retired.token_always), NULL, 0, 0, NULL,
      NULL},
+    {"watch-replace", CONFIG_LIST, AT(retired.watch_replace), NULL, 0, 0, NULL,
+     NULL},
 
     {"data", CONFIG_STRING, AT(data), "/var/lib/godwit-edge", 0, 0, "DIR",
      "The agent's data folder, which holds its spool (queue of objects), "
@@ -34,12 +36,10 @@ const struct config_row agent_table[] = {
     {"watch-drop", CONFIG_BOOL, AT(watch_drop), NULL, 0, 0, NULL,
      "Let --when-full also delete the oldest waiting files when their disk is "
      "full, and let a deadline count from a file's own time."},
-    {"watch-replace", CONFIG_LIST, AT(watch_replace), NULL, 0, 0, "PATTERN",
-     "Give no advice when a watched file with such a name, for example "
-     "latest*.jpg, replaces an earlier one."},
     {"watch-latest", CONFIG_LIST, AT(watch_latest), NULL, 0, 0, "PATTERN",
-     "Of the watched files with such a name, only the newest matters. One that "
-     "gives way to a newer one while it waits counts as dropped, not as lost."},
+     "Of the watched files with such a name, only the newest matters, so it "
+     "replaces the earlier object. One that gives way to a newer one while it "
+     "waits counts as dropped, not as lost."},
     {"tail", CONFIG_LIST, AT(sources.tail), NULL, 0, 0, "NAME=FILE",
      "Follow a growing file, also across rotation, and store its lines below "
      "NAME/."},

@@ -53,7 +53,7 @@ static size_t head_size(const struct batch_object *o)
     for (size_t i = 0; i < o->pair_count; i++) {
         size += text_size(o->pairs[i].name) + text_size(o->pairs[i].value);
     }
-    return size;
+    return size + ((o->flags & BATCH_RENAMED) != 0 ? sizeof o->mark : 0);
 }
 
 static void put_crc(struct buf *b, size_t from)
@@ -90,6 +90,9 @@ static void put_head(struct buf *b, const struct batch_object *o, size_t len,
     for (size_t i = 0; i < o->pair_count; i++) {
         put_short_text(b, o->pairs[i].name);
         put_short_text(b, o->pairs[i].value);
+    }
+    if ((o->flags & BATCH_RENAMED) != 0) {
+        put_u64(b, o->mark);
     }
     put_crc(b, start);
 }
@@ -307,6 +310,10 @@ static bool get_head(struct wire_reader *w, struct batch_object *o,
         if (o->pairs[i].name == NULL || o->pairs[i].value == NULL) {
             return false;
         }
+    }
+    if ((o->flags & BATCH_RENAMED) != 0) {
+        o->mark = get_u64(w);
+        return o->mark > 0 && o->mark <= INT64_MAX && wire_done(w);
     }
     return wire_done(w);
 }

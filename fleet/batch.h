@@ -36,6 +36,7 @@
  *     text  key
  *     text  content type (may be absent)
  *     M pairs of texts, each a metadata name and its value
+ *     u64   mark, from 1 to 2^63 - 1 (only with BATCH_RENAMED)
  *
  * A text is a u16 length, the bytes and a NUL. The length includes the NUL, and
  * a length of 0 means that the text is absent.
@@ -85,8 +86,15 @@ enum batch_flag {
     /* The object is encrypted, and its bytes have the envelope format that
      * crypto/seal/seal.h describes. */
     BATCH_SEALED = 2,
+    /* A store before 0.9.0 refuses a batch that has one of the next two. With
+     * this one, the object gets BATCH_NAME_TAKEN if it would replace another,
+     * and the bucket's versioning would not keep that. */
+    BATCH_IF_FREE = 4,
+    /* It has had that answer, and brings the batch_mark of its first key. */
+    BATCH_RENAMED = 8,
 };
-#define BATCH_FLAGS_KNOWN (BATCH_DELETE | BATCH_SEALED)
+#define BATCH_FLAGS_KNOWN \
+    (BATCH_DELETE | BATCH_SEALED | BATCH_IF_FREE | BATCH_RENAMED)
 
 struct batch_pair {
     const char *name, *value;
@@ -95,6 +103,7 @@ struct batch_pair {
 struct batch_object {
     uint64_t sequence;
     uint64_t time_ms; /* by the device's clock */
+    uint64_t mark;    /* only with BATCH_RENAMED */
     uint8_t flags;    /* enum batch_flag */
     uint8_t class_id;
     uint8_t pair_count;
@@ -173,7 +182,7 @@ enum batch_status {                       /* sent on the wire */
                     BATCH_DENIED = 2,     /* not permitted; never retry */
                     BATCH_BAD = 3,        /* invalid; never retry */
                     BATCH_RETRY = 4,      /* not stored; send it again later */
-                    BATCH_NAME_TAKEN = 5, /* by another kept object */
+                    BATCH_NAME_TAKEN = 5, /* by another object */
                     BATCH_STATUS_END = 6  /* not a status */
 };
 
@@ -184,6 +193,9 @@ enum batch_status {                       /* sent on the wire */
 #define BATCH_SET_ASIDE "x-godwit-set-aside"
 /* This stands for BATCH_NAME_TAKEN in the refusal of an upload in parts. */
 #define BATCH_NAME_TAKEN_HEADER "x-godwit-name-taken"
+/* This stands for BATCH_IF_FREE when an upload in parts begins and ends. Its
+ * completion also has If-None-Match, which every release obeys. */
+#define BATCH_IF_FREE_HEADER "x-godwit-if-free"
 
 void batch_answer_begin(struct buf *out, size_t count);
 void batch_answer_add(struct buf *out, uint64_t sequence,

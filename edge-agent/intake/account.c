@@ -42,7 +42,6 @@ static const struct {
     [ENTRY_DISCARDED] = {TERM_LOST, LOSS_MESSAGE, false},
     [ENTRY_VANISHED] = {TERM_LOST, LOSS_VANISHED, false},
     [ENTRY_LOG_LOST] = {TERM_NONE, LOSS_LOG, false},
-    [ENTRY_REPLACED] = {TERM_NONE, LOSS_REPLACED, false},
     [ENTRY_REPEATED] = {TERM_NONE, LOSS_REPEATED, false},
     [ENTRY_DOUBT] = {TERM_NONE, LOSS_POSSIBLE, false},
 };

@@ -39,7 +39,6 @@ static const char *const event_messages[INTAKE_EVENTS] = {
     [INTAKE_REJECTED] = "rejected an object",
     [INTAKE_SHED] = "dropped an object to make room",
     [INTAKE_EXPIRED] = "dropped an object that was past its deadline",
-    [INTAKE_REPLACED] = "a watched file has the name of an earlier one",
 };
 
 /* A finished put, until its round is on the disk. */
@@ -388,15 +387,6 @@ void intake_deleted_file(struct intake *in, struct account *a, const char *name,
               "another program deleted a watched file while it waited");
 }
 
-void intake_replaced_file(struct intake *in, struct account *a,
-                          const char *name)
-{
-    account_enter(a, ENTRY_REPLACED, 1);
-    tally_add(&in->tallies[INTAKE_REPLACED], name, strlen(name),
-              "it replaces that one unless the bucket has versioning; use "
-              "unique names, or --watch-replace if this is intended");
-}
-
 static void shorten(int *timeout_ms, uint64_t ms)
 {
     if (ms != UINT64_MAX && (*timeout_ms < 0 || (int)ms < *timeout_ms)) {
@@ -619,6 +609,19 @@ int intake_judge_key(const struct intake *in, const char *key, size_t len,
     return text_utf8(key, len)
                ? 0
                : err_set(err, ERR_BAD_INPUT, "the key is not valid UTF-8");
+}
+
+int intake_validate_key(const struct intake *in, const struct intake_what *what,
+                        struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf key = {};
+
+    if (what->nonce == 0) {
+        return intake_judge_key(in, what->key, what->key_len, err);
+    }
+    buf_append(&key, what->key, what->key_len);
+    buf_printf(&key, "%*s", INTAKE_OWN_KEY_BYTES, "");
+    return intake_judge_key(in, (const char *)key.data, key.len, err);
 }
 
 int intake_delete(struct intake *in, const char *key, size_t key_len,

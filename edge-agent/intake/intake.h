@@ -43,6 +43,7 @@ struct json_writer;
 #define INTAKE_RECIPIENTS_MAX (SEAL_RECIPIENTS_MAX - 1) /* one is local */
 #define INTAKE_CLASS 5 /* unless said otherwise */
 #define INTAKE_META_MAX 32
+#define INTAKE_OWN_KEY_BYTES 26 /* that a key with a nonce may grow by */
 #define INTAKE_HEADERS_MAX 5
 #define INTAKE_HEADER_BYTES_MAX 1024 /* of a value */
 #define INTAKE_UNSETTLED_MAX 1024    /* see intake_on_settling */
@@ -135,6 +136,9 @@ struct intake_what {
      * of 16 bits that mostly counts up, above a checksum of 32 bits. */
     uint64_t mark;
     const struct intake_origin *origin; /* kept with it; may be NULL */
+    /* An object with an origin that must not replace another has a random
+     * number here, and any other has 0 (edge-agent/sync/sync_own_key.h). */
+    uint64_t nonce;
     uint64_t time_ms;                   /* when it was made; 0: now */
     struct intake_duration duration;
     /* Its key's extension gives its content type, unless names are sealed. */
@@ -231,9 +235,6 @@ void intake_overwritten_file(struct intake *in, struct account *a,
                              const char *name, uint64_t bytes);
 void intake_deleted_file(struct intake *in, struct account *a, const char *name,
                          uint64_t bytes);
-/* Counts and logs a stored file that has the name of an earlier one. */
-void intake_replaced_file(struct intake *in, struct account *a,
-                          const char *name);
 /* Counts and logs one file of the log @path that is gone with @bytes unread (0:
  * an unknown number). */
 void intake_lost_log(struct intake *in, struct account *a, const char *path,
@@ -274,6 +275,8 @@ void intake_marks(const struct spool_object *o,
 /* Returns false if the object was made of no watched file. */
 bool intake_origin_read(const struct spool_object *o,
                         struct intake_origin *out);
+/* Returns the nonce that the object was put with, or 0. */
+[[nodiscard]] uint64_t intake_nonce(const struct spool_object *o);
 
 /* Give the object as a self-contained envelope, run by run. */
 struct intake_envelope;

@@ -20,7 +20,6 @@ enum intake_event {
     INTAKE_REJECTED,
     INTAKE_SHED,
     INTAKE_EXPIRED,
-    INTAKE_REPLACED,
     INTAKE_EVENTS
 };
 
@@ -79,6 +78,10 @@ int intake_renew_root(struct intake *in, struct intake_root *root,
 /* Returns ERR_UNAVAILABLE for any key while the rules have a barrier. */
 int intake_judge_key(const struct intake *in, const char *key, size_t len,
                      struct err *err);
+/* The same for a put. A key with a nonce must leave room for its renaming. */
+[[nodiscard]] int intake_validate_key(const struct intake *in,
+                                      const struct intake_what *what,
+                                      struct err *err);
 /* Both return ERR_BUSY: if today's flash is used up for this class; if no more
  * large objects may arrive at once. */
 int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err);

@@ -157,6 +157,7 @@ int intake_meta_write(struct buf *b, const struct intake_what *what,
         put_u64(b, what->origin->identity);
         put_u64(b, what->origin->size);
         put_u64(b, what->origin->changed_ns);
+        put_u64(b, what->nonce);
     }
     if (code == 0 && (bytes > METADATA_BYTES_MAX || b->len > SPOOL_META_MAX)) {
         code = err_set(err, ERR_LIMIT,

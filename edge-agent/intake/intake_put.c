@@ -117,7 +117,7 @@ static int open_put(struct intake *in, const struct intake_what *what,
                     struct err *err)
 {
     struct intake_put *p;
-    int code = intake_judge_key(in, what->key, what->key_len, err);
+    int code = intake_validate_key(in, what, err);
 
     if (code != 0) {
         return code;

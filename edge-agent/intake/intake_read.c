@@ -83,7 +83,8 @@ void intake_marks(const struct spool_object *o,
     intake_meta_free(&m);
 }
 
-bool intake_origin_read(const struct spool_object *o, struct intake_origin *out)
+static bool read_origin(const struct spool_object *o, struct intake_origin *out,
+                        uint64_t *nonce)
 {
     struct intake_meta m;
     struct wire_reader r;
@@ -97,8 +98,24 @@ bool intake_origin_read(const struct spool_object *o, struct intake_origin *out)
     out->identity = get_u64(&r);
     out->size = get_u64(&r);
     out->changed_ns = get_u64(&r);
+    *nonce = r.left >= sizeof *nonce ? get_u64(&r) : 0;
     intake_meta_free(&m);
     return !has_marks && wire_ok(&r);
+}
+
+bool intake_origin_read(const struct spool_object *o, struct intake_origin *out)
+{
+    uint64_t nonce;
+
+    return read_origin(o, out, &nonce);
+}
+
+uint64_t intake_nonce(const struct spool_object *o)
+{
+    struct intake_origin origin;
+    uint64_t nonce;
+
+    return read_origin(o, &origin, &nonce) ? nonce : 0;
 }
 
 void intake_meta_fields(const struct intake_meta *m, struct buf *out)

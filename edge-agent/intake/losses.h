@@ -29,7 +29,7 @@ enum loss_kind {
     LOSS_LOG,      /* the unread lines of one file of a log */
     LOSS_FILE,     /* a waiting file that was overwritten or deleted */
     LOSS_DROPPED,  /* a waiting file that the owner has chosen to give up */
-    LOSS_REPLACED, /* a file whose name came again; the store may keep both */
+    LOSS_REPLACED, /* only agents before 0.9.0 add to this count */
     LOSS_VANISHED, /* a line that was only in memory when the agent stopped */
     LOSS_POSSIBLE, /* a sudden stop of a source that may have lost something */
     LOSS_REPEATED, /* a file that may have been stored twice */

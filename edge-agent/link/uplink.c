@@ -58,6 +58,7 @@ struct uplink {
     const uint8_t *body_out;
     size_t body_out_len;
     uint32_t hold_ms;
+    bool is_head;      /* the method, whose answer has no body */
     uint64_t begun_ms; /* clock_elapsed_ms; 0: it has no connection yet */
     size_t out_at;     /* of head and body */
     size_t out_held;   /* handed to TLS, which wants the same again */
@@ -213,7 +214,7 @@ static int take_head(struct uplink *l, const uint8_t *p, size_t len,
                              "the gateway sends only interim (1xx) answers")
                    : 0;
     }
-    if (l->status == 204 || l->status == 304) {
+    if (l->is_head || l->status == 204 || l->status == 304) {
         l->head.chunked = false;
         l->head.content_length = 0;
     } else {
@@ -746,7 +747,8 @@ void uplink_send(struct uplink *l, const struct uplink_request *r,
         buf_str(&l->head_out, "User-Agent: godwit-edge/" GODWIT_VERSION "\r\n");
     }
     buf_str(&l->head_out, r->fields != NULL ? r->fields : "");
-    if (r->body != NULL || strcmp(r->method, "GET") != 0) {
+    l->is_head = strcmp(r->method, "HEAD") == 0;
+    if (r->body != NULL || (strcmp(r->method, "GET") != 0 && !l->is_head)) {
         buf_printf(&l->head_out, "Content-Length: %zu\r\n", r->body_len);
     }
     buf_str(&l->head_out, "\r\n");

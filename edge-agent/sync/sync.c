@@ -367,8 +367,8 @@ int sync_cloud_name(const struct sync *s, const char *name, size_t len,
                : ERR_CORRUPT;
 }
 
-int sync_object_name(const struct sync *s, const struct spool_object *o,
-                     struct buf *out, struct err *err)
+int sync_first_name(const struct sync *s, const struct spool_object *o,
+                    struct buf *out, struct err *err)
 {
     const char *to = backlog_is_relative(s->place, o->key, o->key_len)
                          ? s->place
@@ -850,6 +850,7 @@ void sync_free(struct sync *s)
     tally_flush(&s->refusals);
     tally_flush(&s->misreads);
     tally_flush(&s->damages);
+    own_keys_free(&s->own_keys);
     sync_large_free(s);
     sync_upload_free(s->suspended);
     for (struct list_node *n; (n = list_pop(&s->waiters)) != NULL;) {

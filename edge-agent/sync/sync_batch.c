@@ -5,7 +5,9 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/units.h"
 #include "crypto/seal/seal.h"
+#include "edge-agent/spool/spool_reference.h"
 #include "edge-agent/sync/sync_reference.h"
 #include "edge-agent/sync/sync_upload.h"
 #include "fleet/batch.h"
@@ -60,6 +62,23 @@ static int describe(const struct spool_object *o, char *key,
     return 0;
 }
 
+/* Returns ERR_LIMIT if the object needs an upload, because the cluster takes no
+ * condition in a batch. */
+static int add_condition(struct sync *s, const struct spool_object *o,
+                         struct batch_object *out, struct err *err)
+{
+    bool is_renamed = sync_own_key_is_renamed(s, o->id);
+
+    if (!is_renamed && !sync_own_key_is_conditional(s, o)) {
+        return 0;
+    }
+    if (clock_mono_ms() < s->own_keys.unbatched_until_ms) {
+        return ERR_LIMIT;
+    }
+    out->flags |= is_renamed ? BATCH_RENAMED : BATCH_IF_FREE;
+    return is_renamed ? sync_object_mark(s, o, out->len, &out->mark, err) : 0;
+}
+
 static int add_object(struct flight *f, struct batch_writer *w, uint64_t id,
                       size_t *bytes, struct err *err)
 {
@@ -93,9 +112,13 @@ static int add_object(struct flight *f, struct batch_writer *w, uint64_t id,
         if (seal_is_envelope(b.data, b.len)) { /* not a file of age */
             b.flags |= BATCH_SEALED;
         }
+        code = add_condition(s, &o, &b, err);
+    }
+    if (code == 0) {
         code = batch_add(w, &b, err);
     }
     if (code == 0) {
+        f->has_condition |= (b.flags & (BATCH_IF_FREE | BATCH_RENAMED)) != 0;
         f->ids[f->count++] = id;
         sync_reference_charge(s, id, envelope.len, true);
         *bytes += envelope.len + text.len;
@@ -128,7 +151,12 @@ static bool settle(struct sync *s, uint64_t id, enum batch_status status)
             sync_refused(s, id, "the cluster rejected the object as invalid");
             break;
         case BATCH_NAME_TAKEN:
-            sync_reference_rename(s, id);
+            if (spool_reference_find(s->spool, id) != nullptr) {
+                sync_reference_rename(s, id);
+            } else {
+                sync_own_key_taken(s, id);
+                sync_plan_put_back(&s->plan, id);
+            }
             break;
         case BATCH_RETRY:
         case BATCH_STATUS_END:
@@ -262,7 +290,12 @@ static void on_batch(void *arg, int code, const struct uplink_answer *a,
 
     buf_free(&f->body); /* the next one may be far away */
     note_went(f);
-    if (!sync_landed_as(f, code, a, why, 200)) {
+    if (code == 0 && a->status == 400 && f->has_condition) {
+        /* The cluster is older than these flags, until somebody upgrades it. */
+        s->own_keys.unbatched_until_ms = clock_mono_ms() + HOUR_MS;
+        (void)sync_landed(f, code, a, why);
+        sync_all_again(f);
+    } else if (!sync_landed_as(f, code, a, why, 200)) {
         sync_all_again(f);
     } else if (check_answer(f, a, &answer, &err) != 0) {
         sync_failed(s, "%s: invalid answer to a batch: %s", s->url.authority,
@@ -360,6 +393,7 @@ bool sync_batch_start(struct flight *f, uint8_t priority_min, uint64_t *large)
     struct err err = {{0}};
 
     f->count = 0;
+    f->has_condition = false;
     sync_plan_batch(&s->plan);
     *large = fill(f, w, priority_min);
     if (f->count > 0 && spool_save_shed(s->spool, &err) != 0) {

@@ -20,6 +20,7 @@
 #include "edge-agent/sync/report_plan.h"
 #include "edge-agent/sync/sync.h"
 #include "edge-agent/sync/sync_download.h"
+#include "edge-agent/sync/sync_own_key.h"
 
 struct edge_tls_trust;
 struct json_writer;
@@ -47,6 +48,8 @@ struct flight {
     size_t bytes;                               /* of its body */
     enum { S3_PUT, S3_TAR, S3_DELETE } request; /* to a store */
     bool without_port;     /* in its field Host; see sync_s3_change_host */
+    bool has_condition; /* or, in a batch, a renamed object (sync_own_key.h) */
+    uint64_t nonce;     /* of the object whose key it looks at */
     uint8_t md5[PRIM_MD5]; /* of its body, if that is an upload to S3 */
 };
 
@@ -155,6 +158,7 @@ struct sync {
     /* The headers of a delivery, while objects from before the enrolment may be
      * sent, and afterwards (backlog_keys.h). */
     char *backlog_headers, *usual_headers;
+    struct own_keys own_keys;
     struct sync_aside aside;
     struct sync_stuck stuck;
     struct tally refusals, misreads, damages;
@@ -212,6 +216,14 @@ void sync_remember(struct sync *s, bool now);
 /* Appends the name under which a held object is delivered. */
 int sync_object_name(const struct sync *s, const struct spool_object *o,
                      struct buf *out, struct err *err);
+/* The same, as if it had not been renamed (sync_own_key.h). */
+[[nodiscard]] int sync_first_name(const struct sync *s,
+                                  const struct spool_object *o, struct buf *out,
+                                  struct err *err);
+/* Gives the batch_mark of @o, which has @size bytes. No renaming changes it. */
+[[nodiscard]] int sync_object_mark(const struct sync *s,
+                                   const struct spool_object *o, uint64_t size,
+                                   uint64_t *out, struct err *err);
 /* Returns the headers that tell the cluster whose keys the objects have. */
 const char *sync_key_headers(struct sync *s);
 /* @id goes out. */

@@ -170,6 +170,16 @@ static void replace_lost_upload(struct sync *s)
     log_line(LOG_WARN, news, NULL);
 }
 
+/* Aborts the upload, and lets its object be chosen again. */
+static void start_over(struct sync *s)
+{
+    uint64_t id = s->large->id;
+
+    close_file(s, ERR_UNAVAILABLE, "");
+    abandon(s);
+    sync_plan_put_back(&s->plan, id);
+}
+
 static void judge_refusal(struct sync *s, const struct uplink_answer *a,
                           const struct s3_outcome *o)
 {
@@ -181,13 +191,12 @@ static void judge_refusal(struct sync *s, const struct uplink_answer *a,
                http_field(a->head, BATCH_NAME_TAKEN_HEADER) != NULL) {
         sync_reference_rename(s, l->id);
         abandon(s);
+    } else if (l->is_conditional && sync_own_key_heed(s, l->id, a, o)) {
+        start_over(s);
     } else if (strcmp(o->code, "NoSuchUpload") == 0) {
         replace_lost_upload(s);
     } else if (text_starts(o->code, "InvalidPart")) {
-        uint64_t id = l->id;
-        close_file(s, ERR_UNAVAILABLE, "");
-        abandon(s);
-        sync_plan_end(&s->plan, id, true);
+        start_over(s);
         sync_failed(
             s, "the store has lost parts of a large object; starting again");
     } else if (sync_s3_set_aside(s, l->id, a, o)) {
@@ -267,6 +276,10 @@ static int send_create(struct flight *f, const struct spool_object *o,
     }
     r.path = path = mem_printf("%s?uploads", s->large->path);
     sync_put_meta(s, o, &fields);
+    sync_own_key_put_fields(s, o, OWN_KEY_CREATE, &fields);
+    if (s->large->is_conditional) {
+        sync_upload_put_number(s, &fields);
+    }
     r.fields = (char *)fields.data;
     sync_send(f, FLIGHT_LARGE, &r, on_created);
     buf_free(&fields);
@@ -593,26 +606,20 @@ static void prepare_complete(struct sync *s)
     }
 }
 
-static void send_complete(struct flight *f)
+static void send_complete(struct flight *f, const struct spool_object *o)
 {
     struct sync *s = f->sync;
     struct large *l = s->large;
     char *path = l->step == ASK ? mem_printf("%s?uploadId=" NO_UPLOAD, l->path)
                                 : upload_path(l, "");
-    char *number = s->store != NULL || l->sequence == 0
-                       ? mem_strdup("")
-                       : mem_printf(
-                             "x-godwit-sequence: %llu\r\n"
-                             "x-godwit-floor: %llu\r\n"
-                             "x-godwit-mark: %llu\r\n",
-                             (unsigned long long)l->sequence,
-                             (unsigned long long)sync_upload_floor(s),
-                             (unsigned long long)l->mark);
-    char *fields = mem_printf("Content-Type: application/xml\r\n%s%s", number,
-                              sync_key_headers(s));
-    struct uplink_request r = {
-        .method = "POST", .path = path, .fields = fields};
+    [[gnu::cleanup(buf_free)]] struct buf fields = {};
+    struct uplink_request r = {.method = "POST", .path = path};
 
+    buf_printf(&fields, "Content-Type: application/xml\r\n%s",
+               sync_key_headers(s));
+    sync_upload_put_number(s, &fields);
+    sync_own_key_put_fields(s, o, OWN_KEY_COMPLETE, &fields);
+    r.fields = (const char *)fields.data;
     buf_clear(&f->body);
     buf_str(&f->body, "<CompleteMultipartUpload>");
     for (size_t i = 0; i < l->done; i++) {
@@ -628,9 +635,26 @@ static void send_complete(struct flight *f)
     r.body_len = f->body.len;
     sync_reference_charge(s, l->id, r.body_len, l->step != ASK);
     sync_send(f, FLIGHT_LARGE, &r, l->step == ASK ? on_asked : on_completed);
-    free(number);
-    free(fields);
     free(path);
+}
+
+/* ---- the look before a file goes to another store ---- */
+
+static void on_looked(void *arg, int code, const struct uplink_answer *a,
+                      const char *why)
+{
+    struct flight *f = arg;
+    struct sync *s = f->sync;
+
+    s->large->flying = false;
+    if (sync_landed(f, code, a, why) &&
+        sync_own_key_looked(s, FILE_ID, intake_nonce(&s->large->file), a) ==
+            OWN_KEY_FREE) {
+        s->large->step = CREATE;
+    } else {
+        begin_anew(s);
+    }
+    sync_pump(s);
 }
 
 /* ---- abort ---- */
@@ -718,6 +742,11 @@ void sync_large_step(struct flight *f)
         l->flying = true;
         if (l->step == CREATE) {
             code = send_create(f, &o, &err);
+        } else if (l->step == ASK && s->store != NULL) {
+            sync_send(
+                f, FLIGHT_LARGE,
+                &(struct uplink_request){.method = "HEAD", .path = l->path},
+                on_looked);
         } else if (l->step == LIST) {
             send_list(f);
         } else if (l->step == PART) {
@@ -727,7 +756,7 @@ void sync_large_step(struct flight *f)
             sync_failed(s, "the spool: %s", err.text);
         } else {
             prepare_complete(s);
-            send_complete(f);
+            send_complete(f, &o);
         }
     }
     buf_free(&text);
@@ -737,17 +766,6 @@ void sync_large_step(struct flight *f)
             send_abort(f);
         }
     }
-}
-
-/* @name is "BUCKET/KEY". */
-static uint64_t mark_of(const struct buf *name, uint64_t time_ms, uint64_t size)
-{
-    char *text = mem_strndup((const char *)name->data, name->len);
-    const char *slash = strchr(text, '/');
-    uint64_t mark = batch_mark(slash != NULL ? slash + 1 : "", time_ms, size);
-
-    free(text);
-    return mark;
 }
 
 /* Prepares s->large, whose size is set, for the object @o. */
@@ -760,11 +778,12 @@ static int address(struct sync *s, const struct spool_object *o,
     int code = sync_object_name(s, o, &name, err);
 
     l->class_id = o->class_id;
+    l->is_conditional = sync_own_key_is_conditional(s, o);
     if (code == 0) {
         buf_char(&path, '/');
         text_uri_encode(&path, (char *)name.data, name.len, true);
         l->path = (char *)buf_take(&path, &len);
-        l->mark = mark_of(&name, o->time_ms, l->size);
+        code = sync_object_mark(s, o, l->size, &l->mark, err);
         l->part_max = s->store != NULL ? SYNC_STORE_PART : SYNC_PART;
     }
     buf_free(&name);
@@ -774,7 +793,7 @@ static int address(struct sync *s, const struct spool_object *o,
 bool sync_large_start_file(struct flight *f, uint64_t rival_ms)
 {
     struct sync *s = f->sync;
-    struct large l = {.id = FILE_ID, .step = CREATE, .more = true};
+    struct large l = {.id = FILE_ID, .more = true};
     struct err err = {{0}};
     int code;
 
@@ -799,6 +818,9 @@ bool sync_large_start_file(struct flight *f, uint64_t rival_ms)
         return true;
     }
     l.size = l.file.stored_size;
+    l.file.id = FILE_ID;
+    sync_own_key_open_file(s, l.identity);
+    l.step = sync_own_key_needs_look(s, &l.file) ? ASK : CREATE;
     s->large = mem_dup(&l, sizeof l);
     code = address(s, &l.file, &err);
     if (code != 0) {
@@ -835,6 +857,7 @@ void sync_large_start(struct flight *f, uint64_t id)
     }
     if (code == 0) {
         intake_envelope_close(e);
+        sync_own_key_resume(s, &o, l->slot);
         code = address(s, &o, &err);
     }
     if (code == 0) {

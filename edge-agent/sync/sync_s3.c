@@ -19,7 +19,7 @@
 #include "crypto/base64.h"
 #include "crypto/prim.h"
 #include "edge-agent/link/s3_sign.h"
-#include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/sync/sync_upload.h"
 #include "fleet/tar.h"
 #include "policy/metadata.h"
 
@@ -169,6 +169,11 @@ static void judge(struct flight *f, const struct uplink_answer *a)
         f->count = 0;
         return;
     }
+    if (f->request == S3_PUT && f->has_condition &&
+        sync_own_key_heed(s, f->ids[0], a, &o)) {
+        sync_all_again(f);
+        return;
+    }
     if (f->request != S3_TAR && sync_s3_set_aside(s, f->ids[0], a, &o)) {
         f->count = 0;
         return;
@@ -221,6 +226,8 @@ static void send_one(struct flight *f, const struct spool_object *o)
         char text[BASE64_MAX(PRIM_MD5)];
         prim_md5(f->body.data, f->body.len, f->md5);
         sync_put_meta(f->sync, o, &fields);
+        f->has_condition = sync_own_key_is_conditional(f->sync, o);
+        sync_own_key_put_fields(f->sync, o, OWN_KEY_PUT, &fields);
         buf_printf(&fields, "Content-MD5: %s\r\n",
                    base64_write(f->md5, sizeof f->md5, text));
         r.method = "PUT";
@@ -233,9 +240,55 @@ static void send_one(struct flight *f, const struct spool_object *o)
     free(path);
 }
 
+/* ---- looking before a watched file is sent ---- */
+
+static void on_looked(void *arg, int code, const struct uplink_answer *a,
+                      const char *why)
+{
+    struct flight *f = arg;
+    struct sync *s = f->sync;
+
+    if (sync_landed(f, code, a, why) &&
+        sync_own_key_looked(s, f->ids[0], f->nonce, a) == OWN_KEY_DELIVERED) {
+        s->repeated++;
+        s->slots_to_check = UPLOAD_SLOTS; /* Its upload may be on record. */
+        sync_succeeded(s);
+        sync_delivered(s, f->ids[0]);
+        f->count = 0;
+        sync_remember(s, false);
+    }
+    sync_all_again(f);
+    sync_pump(s);
+}
+
+/* Returns ERR_EXISTS if @id needs no look, or the error of reading it. */
+static int start_look(struct flight *f, uint64_t id, struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
+    struct spool_object o;
+    int code = spool_get_checked(f->sync->spool, id, &o, &text, err);
+    char *path;
+
+    if (code != 0) {
+        return code;
+    }
+    if (!sync_own_key_needs_look(f->sync, &o)) {
+        return ERR_EXISTS;
+    }
+    path = path_of(f->sync, &o);
+    f->ids[f->count++] = id;
+    f->nonce = intake_nonce(&o);
+    sync_send(f, FLIGHT_BATCH,
+              &(struct uplink_request){.method = "HEAD", .path = path},
+              on_looked);
+    free(path);
+    return 0;
+}
+
 /* ---- many in a tar ---- */
 
-/* A tar keeps neither content type nor metadata, and no odd key. */
+/* A tar keeps neither content type nor metadata, no condition, and no odd key.
+ */
 static bool fits_tar(const struct spool_object *o, const char *bucket,
                      const char *key)
 {
@@ -243,7 +296,8 @@ static bool fits_tar(const struct spool_object *o, const char *bucket,
     struct intake_meta meta;
     bool plain;
 
-    if (o->kind != SPOOL_OBJECT || intake_meta_read(o, &meta, NULL) != 0) {
+    if (o->kind != SPOOL_OBJECT || intake_nonce(o) != 0 ||
+        intake_meta_read(o, &meta, NULL) != 0) {
         return false;
     }
     plain =
@@ -377,6 +431,7 @@ bool sync_s3_start(struct flight *f, uint8_t priority_min, uint64_t *large)
     struct err err = {{0}};
     char *bucket = NULL;
     uint64_t id;
+    int code;
 
     f->count = 0;
     sync_plan_batch(&s->plan);
@@ -390,6 +445,13 @@ bool sync_s3_start(struct flight *f, uint8_t priority_min, uint64_t *large)
         sync_plan_end(&s->plan, id, true);
         sync_failed(s, "the spool: %s", err.text);
         return false;
+    }
+    code = start_look(f, id, &err);
+    if (code != ERR_EXISTS) {
+        if (code != 0) {
+            sync_unreadable(s, id, &err);
+        }
+        return code == 0;
     }
     if (e->stored_size > SYNC_STORE_PART || sync_must_announce(s, e)) {
         if (s->large == NULL) {

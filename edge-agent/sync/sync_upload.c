@@ -230,6 +230,21 @@ uint64_t sync_upload_floor_max(const struct sync *s)
                       trailing_floor(s, spool_coming_id(s->spool)));
 }
 
+void sync_upload_put_number(struct sync *s, struct buf *fields)
+{
+    const struct large *l = s->large;
+
+    if (s->store == nullptr && l->sequence != 0) {
+        buf_printf(fields,
+                   "x-godwit-sequence: %llu\r\n"
+                   "x-godwit-floor: %llu\r\n"
+                   "x-godwit-mark: %llu\r\n",
+                   (unsigned long long)l->sequence,
+                   (unsigned long long)sync_upload_floor(s),
+                   (unsigned long long)l->mark);
+    }
+}
+
 uint64_t sync_upload_floor(struct sync *s)
 {
     const struct index_entry *oldest =

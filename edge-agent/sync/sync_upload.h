@@ -50,6 +50,7 @@ struct large {
     char *upload;
     enum step step;
     bool is_reference;
+    bool is_conditional; /* sync_own_key.h */
     unsigned slot; /* of its record */
     bool flying;
     bool advanced; /* a part has arrived since it began or went on */
@@ -105,6 +106,8 @@ void sync_upload_pass_numbers(struct large *l, size_t size);
 /* Gives the file of s->large a sequence, and records it. If the disk takes no
  * writes, the file goes without one: its delivery matters more. */
 void sync_upload_number(struct sync *s);
+/* Appends the fields that give the cluster the sequence of s->large, if any. */
+void sync_upload_put_number(struct sync *s, struct buf *fields);
 /* Returns the floor that the cluster may be told. */
 uint64_t sync_upload_floor(struct sync *s);
 /* Returns the highest floor that this spool can have told. */

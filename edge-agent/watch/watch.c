@@ -16,7 +16,10 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/number.h"
+#include "base/rng.h"
+#include "base/text.h"
 #include "base/threads/loop.h"
 #include "base/units.h"
 #include "edge-agent/agent.h"
@@ -241,7 +244,6 @@ void watch_on_done(void *arg, int code, const char *why)
         watch_writing_forget(w->keep.writing, watch_dir(f), f->name, &f->seen);
         f->sampled = false;
         f->stuck = NULL;
-        f->is_news = !f->is_repeated;
         (void)watch_apply(f, TURN_STORED, 0);
         /* At once, so that a flush sees a file that has taken its name. */
         (void)watch_advance(f, AIM_SPOOL);
@@ -262,6 +264,16 @@ static uint64_t time_of(const struct watched *f)
     return smaller_u64(file_modified_ms(&f->seen), clock_real_ms());
 }
 
+/* A recorder rewrites its HLS or DASH playlist after each segment. */
+static bool is_meant_to_replace(const struct watch *w, const char *key)
+{
+    const char *name = name_last(key);
+
+    return watch_name_matches(&w->config->watch_latest, name) ||
+           watch_name_matches(&w->config->retired.watch_replace, name) ||
+           text_ends(name, ".m3u8") || text_ends(name, ".mpd");
+}
+
 static int open_object(struct watched *f, const char *below,
                        const struct intake_origin *origin, bool direct,
                        struct err *err)
@@ -274,6 +286,9 @@ static int open_object(struct watched *f, const char *below,
         .class_id = INTAKE_CLASS,
         .size = (uint64_t)f->seen.st_size,
         .origin = origin,
+        .nonce = is_meant_to_replace(w, below) || watch_is_kept(f)
+                     ? 0
+                     : rng_u64() | 1,
         .time_ms = time_of(f),
         .duration = watch_is_kept(f) ? watch_keep_duration(&w->keep, f)
                                      : (struct intake_duration){0},
@@ -573,11 +588,6 @@ static int add_folder(struct watch *w, const char *data, const char *text,
         return code;
     }
     w->names[count] = name;
-    if (!name.shared &&
-        watch_name_owns(w->names, count + 1, count, name.below)) {
-        watch_reuse_check_folder(w->reuse, &name,
-                                 watch_tree_dir(w->tree, count));
-    }
     w->accounts[count] =
         accounts_open(intake_accounts(w->intake), SOURCE_WATCH, dir);
     w->accounts[count]->is_recovering = true;
@@ -597,7 +607,6 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
                        "with --watch-leave");
     }
     watch_name_warn_of_folders(&c->watch_latest);
-    watch_name_warn_of_folders(&c->watch_replace);
     w = mem_alloc(sizeof *w);
     w->loop = loop;
     w->intake = in;
@@ -610,7 +619,6 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     w->inventory = watch_inventory_new(c->data, w->tree, in, w->accounts);
     w->taken = c->watch_leave ? watch_taken_new(c->data) : NULL;
     intake_on_settling(in, watch_settle, w);
-    w->reuse = watch_reuse_new(c, in);
     w->keep =
         (struct watch_keep){.intake = in,
                             .place = w->place,
@@ -719,7 +727,6 @@ void watch_free(struct watch *w)
     intake_set_watcher(w->intake, NULL, NULL, NULL);
     watch_keep_close(&w->keep);
     watch_writing_free(w->keep.writing);
-    watch_reuse_free(w->reuse);
     watch_tree_free(w->tree);
     loop_timer_clear(&w->tick);
     mem_wipe(w->run, READ_SIZE);

@@ -17,7 +17,8 @@
  *
  * Names that begin with '.' or end in ".tmp" or ".part" are left alone, as are
  * unfinished downloads and all that is no plain file. The key is the prefix,
- * the folder's name (watch_name.h) and the file's path below the folder.
+ * the folder's name (watch_name.h) and the file's path below the folder. If
+ * that is taken, the file gets a key of its own (sync_own_key.h).
  *
  * Threads: the agent's loop.
  */

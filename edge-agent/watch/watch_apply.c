@@ -27,9 +27,6 @@ void watch_record(struct watched *f, unsigned actions)
     if (actions & DO_REMEMBER) {
         watch_taken_add(w->taken, w->names[f->root].below, f);
     }
-    if ((actions & DO_NOTE_NAME) && f->is_news) {
-        watch_reuse_note(w->reuse, &w->names[f->root], f, account);
-    }
     if (actions & DO_SYNC) {
         watch_sync_file(&w->syncs, f, f->stuck ? w->queue.count - 1 : 0);
     }

@@ -79,7 +79,6 @@ static enum watched_state first_state(struct watched *f, enum watched_event e)
         return WATCHED_STORED;
     }
     watch_record(f, first.actions);
-    f->is_repeated = (first.actions & COUNT_REPEATED) != 0;
     return first.state;
 }
 

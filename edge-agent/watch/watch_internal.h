@@ -10,7 +10,6 @@
 #include "edge-agent/watch/watch_name.h"
 #include "edge-agent/watch/watch_origin.h"
 #include "edge-agent/watch/watch_queue.h"
-#include "edge-agent/watch/watch_reuse.h"
 #include "edge-agent/watch/watch_sync.h"
 #include "edge-agent/watch/watch_taken.h"
 
@@ -24,7 +23,6 @@ struct watch {
     char *place;       /* "BUCKET/PREFIX" */
     const struct agent_config *config;
     struct watch_tree *tree;
-    struct watch_reuse *reuse;
     struct watch_inventory *inventory;
     struct account *accounts[WATCH_DIRS_MAX];
     struct {

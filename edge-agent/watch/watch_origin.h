@@ -13,7 +13,8 @@
  * volume, because only the latest object of a path says what the store has.
  *
  * The object's metadata ends with a zero byte and the origin: the file's
- * identity, size and modification time in ns (u64 each). DATA/watch-origins
+ * identity, size and modification time in ns (u64 each). Since 0.9.0, the
+ * object's nonce follows (u64; see struct intake_what). DATA/watch-origins
  * holds "GWWO", the version 1, up to 2,048 origins and a CRC32C. A start writes
  * it if a watched volume is missing after a sudden stop.
  *

@@ -33,8 +33,6 @@ struct watched {
     uint64_t changed_ms;    /* when we saw that it had changed */
     struct stat seen;       /* as it was then */
     bool leaves, is_latest; /* as in struct watch_case */
-    bool is_repeated;       /* an earlier run may have stored it too */
-    bool is_news;           /* this run has stored it, and no other has */
     bool closed;    /* it was renamed to its name, or its writer closed it */
     bool has_grown; /* in this run, and since its last close */
     bool listed;    /* by the latest scan, or since */

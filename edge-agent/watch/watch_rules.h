@@ -61,19 +61,18 @@ enum watched_event {
 };
 
 enum watch_action {
-    DO_UNLIST = 1 << 0,    /* from the waiting files (watch_inventory.h) */
-    DO_REMEMBER = 1 << 1,  /* as a stored original (watch_taken.h) */
-    DO_HIDE = 1 << 2,      /* at once, before its object can be forgotten */
-    DO_DELETE = 1 << 3,    /* unless it has a writer (watch_file.h) */
-    DO_NOTE_NAME = 1 << 4, /* watch_reuse.h */
-    DO_SYNC = 1 << 5,      /* because it may outlast its object */
-    DO_DOUBT = 1 << 6,     /* reports a possible loss */
-    COUNT_STORED = 1 << 7,
-    COUNT_REPEATED = 1 << 8,
-    COUNT_SUPERSEDED = 1 << 9,
-    COUNT_SHED = 1 << 10,
-    COUNT_OVERWRITTEN = 1 << 11,
-    COUNT_REMOVED = 1 << 12,
+    DO_UNLIST = 1 << 0,   /* from the waiting files (watch_inventory.h) */
+    DO_REMEMBER = 1 << 1, /* as a stored original (watch_taken.h) */
+    DO_HIDE = 1 << 2,     /* at once, before its object can be forgotten */
+    DO_DELETE = 1 << 3,   /* unless it has a writer (watch_file.h) */
+    DO_SYNC = 1 << 4,     /* because it may outlast its object */
+    DO_DOUBT = 1 << 5,    /* reports a possible loss */
+    COUNT_STORED = 1 << 6,
+    COUNT_REPEATED = 1 << 7,
+    COUNT_SUPERSEDED = 1 << 8,
+    COUNT_SHED = 1 << 9,
+    COUNT_OVERWRITTEN = 1 << 10,
+    COUNT_REMOVED = 1 << 11,
 };
 
 /* When the file has its next turn. */

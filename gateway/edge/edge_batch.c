@@ -32,6 +32,7 @@
 #include "gateway/s3/sealed/edge_open.h"
 #include "gateway/s3/sealed/edge_seal_mode.h"
 #include "gateway/s3/sealed/envelope.h"
+#include "gateway/s3/upload/free_key.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/version_order.h"
@@ -56,6 +57,7 @@ struct item {
     uint64_t site; /* of the bucket that it was judged against */
     enum batch_status status;
     bool deletes, proposed;
+    bool needs_free_key;
 };
 
 struct batch {
@@ -66,6 +68,8 @@ struct batch {
     struct edge_opener *opener;
     struct edge_seal_mode seal_mode;
     const void *foreign; /* the last header that was sealed to others */
+    const char *asked;   /* the last bucket that free_key_is_needed was asked */
+    bool needs_free_keys; /* its answer */
     struct item *items;
     size_t count;
     bool replied;
@@ -284,6 +288,8 @@ static int store(struct batch *b, const struct batch_object *o,
 {
     struct store_put_how how = {
         .bucket = bucket, .sse = sse, .size_bytes = bytes->len};
+    const struct meta_condition condition = {
+        .if_none_match = item->needs_free_key ? "*" : nullptr};
     struct meta_content content;
     uint8_t md5[DIGEST_MAX];
     char etag[2 * DIGEST_MAX + 1];
@@ -304,6 +310,7 @@ static int store(struct batch *b, const struct batch_object *o,
         COMMAND(&item->command, OBJECT_PUT, .bucket = bytes_of(bucket),
                 .key = bytes_of(o->key), .content = command_content(&content),
                 .etag = bytes_of(etag), .attrs = bytes_of_buf(attrs),
+                .condition = command_condition(&condition),
                 .time_ms = b->r->date_ms);
     }
     return rc;
@@ -367,14 +374,37 @@ static int check_name(const struct batch *b, const struct batch_object *o,
     return ERR_EXISTS;
 }
 
+/* Finds whether the object may be stored only if its key is free. */
+static int choose_condition(struct batch *b, const struct batch_object *o,
+                            struct item *item, struct err *err)
+{
+    if ((o->flags & BATCH_IF_FREE) == 0) {
+        return 0;
+    }
+    if (b->asked == nullptr || strcmp(b->asked, item->bucket) != 0) {
+        int rc = free_key_is_needed(b->r->store, item->bucket,
+                                    &b->needs_free_keys, err);
+
+        if (rc != 0) {
+            return rc;
+        }
+        b->asked = item->bucket;
+    }
+    item->needs_free_key = b->needs_free_keys;
+    return 0;
+}
+
 static int prepare_put(struct batch *b, const struct batch_object *o,
                        const char *bucket, struct item *item, struct err *err)
 {
     struct buf attrs = {0}, bytes = {0};
     struct sse *sse = NULL;
     bool opened;
-    int rc;
+    int rc = choose_condition(b, o, item, err);
 
+    if (rc != 0) {
+        return rc;
+    }
     if (!put_attrs(b, o, &attrs)) {
         item->status = BATCH_BAD;
         buf_free(&attrs);
@@ -418,7 +448,9 @@ static void prepare(struct batch *b, const struct batch_object *o,
         return;
     }
     item->status = BATCH_RETRY;
-    more.mark = batch_mark(o->key, o->time_ms, o->len + o->segment_len);
+    more.mark = (o->flags & BATCH_RENAMED) != 0
+                    ? o->mark
+                    : batch_mark(o->key, o->time_ms, o->len + o->segment_len);
     if ((o->flags & BATCH_DELETE) != 0) {
         COMMAND(&item->command, OBJECT_DELETE, .bucket = bytes_of(bucket),
                 .key = bytes_of(o->key), .time_ms = b->r->date_ms);
@@ -519,13 +551,15 @@ static void log_all(const struct batch *b)
     }
 }
 
-static enum batch_status status_of(const struct meta_proposal *p)
+static enum batch_status status_of(const struct item *item)
 {
-    switch (p->status) {
+    switch (item->proposal.status) {
         case 0:
             return BATCH_STORED;
         case ERR_EXISTS:
             return BATCH_REPEATED;
+        case ERR_PRECONDITION:
+            return item->needs_free_key ? BATCH_NAME_TAKEN : BATCH_RETRY;
         case ERR_DENIED:
         case ERR_RETAINED:
             return BATCH_DENIED;
@@ -625,7 +659,7 @@ static void answer(struct batch *b)
     for (size_t i = 0; i < b->count; i++) {
         struct item *item = &b->items[i];
         if (item->proposed) {
-            item->status = status_of(&item->proposal);
+            item->status = status_of(item);
         }
         if (item->proposed && item->status == BATCH_RETRY) {
             not_now(b, item->proposal.status == ERR_POLICY,

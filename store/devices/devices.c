@@ -268,8 +268,8 @@ static const struct alarm_kind files_replaced_alarm ALARM_IS_ADVICE = {
     "device-files-replaced",
     "In the last day, a device's watched file has replaced an earlier one of "
     "the same name.",
-    "Name recordings by the time in UTC, or turn on the bucket's versioning. "
-    "If this is intended, give the agent --watch-replace PATTERN."};
+    "Update the agent to 0.9.0 or later, which gives such a file a key of its "
+    "own."};
 static const struct alarm_kind stopped_suddenly_alarm ALARM_IS_ADVICE = {
     "device-stopped-suddenly",
     "In the last day, a device has reported that a power cut or a kill may "

@@ -30,7 +30,6 @@ class Item:
     size: int
     retired_keys: tuple             # none of them may open it
     content: Content | None = None  # of a file
-    recorded_under: object = None   # the agent's process, which remembers the file's name
     person: str | None = None
     may_be_lost: bool = False       # provided that the store reports a loss
     fate: Fate = Fate.KEPT
@@ -52,11 +51,12 @@ class Download:
 
     def __init__(self, objects, errors):
         self.objects, self.errors = objects, errors
+        self.files = {(re.sub(r"~\d{8}T\d{6}Z-[0-9a-f]{8}", "", key), body) for key, body in objects.items()}  # by their first keys
         texts = [body for key, body in objects.items() if key.startswith(("s/", "app/", "probe/"))]
         self.names = names_in(b"\n".join(texts).decode(errors="replace"))
 
     def __contains__(self, item):
-        return self.objects.get(item.name) == bytes(item.content) if item.content else item.name in self.names
+        return (item.name, bytes(item.content)) in self.files if item.content else item.name in self.names
 
 
 class Owner:

@@ -44,6 +44,7 @@
 #include "gateway/s3/sealed/envelope.h"
 #include "gateway/s3/sealed/hidden_part.h"
 #include "gateway/s3/sealed/s3_reseal.h"
+#include "gateway/s3/upload/free_key.h"
 #include "gateway/s3/upload/s3_compose.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/objects/command_object.h"
@@ -163,7 +164,7 @@ void s3_create_upload(struct request *r)
         !edge_open_check_announced(r, &attrs) ||
         !device_erasures_admit_object(r, attrs.data, attrs.len) ||
         !kept_names_admit(r, attrs.data, attrs.len, NULL) ||
-        !s3_reseal_upload_begin(r, &attrs) ||
+        !free_key_admit(r) || !s3_reseal_upload_begin(r, &attrs) ||
         !choose_checksum(r, &attrs, &algorithm, &type) ||
         !s3_minio_upload_begin(r, &attrs) || !s3_sse_new(r, &sse)) {
         goto out;
@@ -775,7 +776,8 @@ void s3_complete_upload(struct request *r)
         return;
     }
     s3_compose_init(&c.object);
-    if (!answer_delivered(&c) && read_wanted(&c)) {
+    if (!answer_delivered(&c) && read_wanted(&c) &&
+        free_key_relax(r, &condition)) {
         s3_conditions_add_declared(c.upload.attrs, c.upload.attrs_len,
                                    &condition);
         told_check(&c);

@@ -272,48 +272,6 @@ def test_a_rotation_in_a_folder_that_cannot_be_listed_is_a_possible_loss(make_de
     assert d.status()["possible_losses"] == 1 and "cannot list a followed file's folder" in d.text()
 
 
-@pytest.mark.parametrize("option", ("--watch-subfolders", "--watch-leave"))
-def test_folders_that_swap_their_keys_are_noticed(make_agent, tmp_path, option):
-    front, back = tmp_path / "front", tmp_path / "back"
-    front.mkdir()
-    back.mkdir()
-    record(front / "1.jpg")
-    a = make_agent(option, f"--watch={front}", f"--watch={back}")
-    eventually(lambda: a.status()["watch_taken"] == 1 and (option == "--watch-leave" or not os.listdir(front)))
-    for flags, warns in (a.flags, False), ([option, f"--watch={back}", f"--watch={front}"], True):
-        a.stop()
-        a.flags = flags
-        a.start()
-        assert ("now has another's keys" in a.text()) == warns
-    if option != "--watch-leave":
-        record(back / "1.jpg")
-        eventually(lambda: a.status().get("replaced_files") == 1)
-
-
-def test_a_reused_name_brings_advice_unless_it_is_intended(make_device, store, tmp_path):
-    def record_all():
-        for name in "0001.mp4", "latest.jpg", "index.m3u8":
-            record(cam / name)
-        eventually(lambda: not os.listdir(cam))
-
-    def set_versioning(status):
-        store.boto.put_bucket_versioning(Bucket="sensors", VersioningConfiguration={"Status": status})
-
-    cam = tmp_path / "cam"
-    cam.mkdir()
-    set_versioning("Suspended")
-    d = make_device(f"--watch={cam}", "--watch-replace=latest.*", "--report=1s")
-    record_all()
-    assert "replaced_files" not in d.status()
-    d.kill()
-    d.start()
-    record_all()
-    assert d.status()["replaced_files"] == 1
-    eventually(lambda: "'severity': 'advice'" in finding(store, "device-files-replaced"))
-    set_versioning("Enabled")
-    eventually(lambda: finding(store, "device-files-replaced") == "[]")
-
-
 def test_a_source_that_has_worked_is_down_and_another_is_refused(make_device, tmp_path):
     card = tmp_path / "c"
     card.mkdir()

@@ -94,7 +94,7 @@ def test_an_earlier_version_that_is_put_back_is_taken_again(make_device, tmp_pat
     assert body_of(d, "a") == good
 
 
-def test_only_a_new_file_under_an_old_name_brings_advice(make_device, tmp_path):
+def test_a_file_that_has_grown_is_stored_again(make_device, tmp_path):
     cam = tmp_path / "cam"
     d = archive_of(make_device, cam)
     first = record(cam / "a")
@@ -102,13 +102,9 @@ def test_only_a_new_file_under_an_old_name_brings_advice(make_device, tmp_path):
     (tmp_path / "grown").write_bytes(first + b"more")
     (tmp_path / "grown").rename(cam / "a")
     flush(d)
-    assert "replaced_files" not in d.status()
     (cam / "a").unlink()
     flush(d)
     assert body_of(d, "a") == first + b"more"
-    record(cam / "a")
-    flush(d)
-    assert d.status()["replaced_files"] == 1
 
 
 def test_the_parents_of_the_newest_folders_tell_of_new_ones(make_device, tmp_path):

@@ -56,7 +56,6 @@ def test_a_stored_file_that_comes_back_empty_is_not_stored_again(make_device, ma
         fetch(d).done()
     flush(d)
     assert d.versions() == {"cam/first.jpg": 1, "cam/a.jpg": 1} and body_of(d, "cam/a.jpg") == picture
-    assert "replaced_files" not in d.status()
 
 
 def test_a_card_that_returns_after_the_delivery_brings_no_remnant(make_device, make_card):

@@ -24,7 +24,7 @@ RANGES = {
     "lines-class": ("0", "9"), "lines-count": ("1", "100000"), "lines-size": ("1", "64KiB"), "lines-wait": ("10ms", "1d"),
     "log-level": ("error", "debug"), "max-bytes": ("4MiB", "60GiB"), "max-objects": ("1", "10000000"), "rate": ("0", "1T"),
     "refused-after": ("1ms", "365d"), "report": ("1s", "30d"), "update-trial": ("1s", "7d")}
-RETIRED = {"token-always"}
+RETIRED = {"token-always", "watch-replace"}
 
 
 @pytest.mark.parametrize("end", [0, 1])

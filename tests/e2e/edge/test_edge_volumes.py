@@ -119,7 +119,7 @@ def test_cards_that_share_a_slot_and_names_are_told_apart(slot, make_device):
         flush(d)
         slot.change("b" if card == "a" else "a")
     flush(d)
-    assert d.versions() == {"IMG_1.JPG": 2, "a": 1, "b": 1} and d.status()["replaced_files"] == 1
+    assert d.versions() == {"IMG_1.JPG": 2, "a": 1, "b": 1}
 
 
 @pytest.mark.slow

@@ -160,7 +160,7 @@ def film(w, count, size, folder):
             return
         name = f"{below}{content.name}.mp4"
         w.shell.must(f"mv card/recording card/camera/{name}")
-        w.devices.add("file", name, size, content=content, recorded_under=w.devices.process)
+        w.devices.add("file", name, size, content=content)
         # The next start cannot tell this file from one that the sudden stop has emptied.
         w.devices.causes["power cuts"] += size == 0 and w.devices.was_killed and not w.devices.runs
 
@@ -188,20 +188,18 @@ def drop_cut_track(w, suffix):
 
 @step(weight=5)
 def reuse_clip_name(w):
-    """The recorder's counter or clock has gone back. The newer clip replaces the other, and the agent says so."""
+    """The recorder's counter or clock has gone back. The older clip stays, if only as a version."""
     device = w.devices
-    need(not w.troubles and not may_be_full(w))
-    # Any content continues an empty original, so the agent takes such a file for one that has grown.
-    old = need([item for item in device.arrived("file") if item.recorded_under is device.process and item.size > 0])[-1]
+    need(device.runs and not w.troubles and not may_be_full(w))
+    old = need([item for item in device.arrived("file") if item.name.endswith(".mp4")])[-1]
     need(wait_for(lambda: has_taken_all(w)))  # A file that was set aside for deletion can outlast a flush.
-    before, content = device.status().get("replaced_files", 0), w.ledger.content(1000)
+    content = w.ledger.content(1000)
     w.shell.write("card/recording", content)
     w.shell.must(f"mv card/recording card/camera/{old.name}")
-    old.fate = Fate.OPEN
-    device.causes["replaced_files"] += 1
-    device.add("file", old.name, 1000, content=content, recorded_under=device.process)
-    if not wait_for(lambda: device.status().get("replaced_files", 0) > before):
-        raise Fault(Rule.TRUE, "a watched file replaces another in silence", device.log())
+    if b"Enabled" in home(w).get(BUCKET, {"versioning": ""}).body:
+        old.fate = Fate.OPEN
+    device.add("file", old.name, 1000, content=content)
+    wait_for(lambda: has_taken_all(w))
 
 
 @step(weight=5)
@@ -530,7 +528,7 @@ def each_report_of_a_loss_has_a_cause(w):
     status = device.status()
     folders = [account for account in status["sources"] if account["kind"] == "watch"]
     status["possible losses of a folder"] = max(account.get("possible_losses", 0) for account in folders)
-    most = {name: device.causes[name] for name in ("lost_files", "dropped_files", "replaced_files", "repeated_files")}
+    most = {name: device.causes[name] for name in ("lost_files", "dropped_files", "repeated_files")}
     most["possible losses of a folder"] = device.causes["power cuts"]
     most["absent_files"] = sum(item.kind == "file" for item in device.items[device.confirmed:])
     if (w.setting["full"], w.setting["card"]) == ("drop", "small"):

@@ -100,7 +100,6 @@ def rewrite_snapshot(w, picture):
     if picture == "new":
         w.shell.write(content.name + ".jpg", content)
     if earlier:
-        device.causes["replaced_files"] += w.setting["snapshot"] == "each"
         if not earlier[-1].arrived:
             device.causes["dropped_files" if w.setting["snapshot"] == "latest" else "lost_files"] += 1
             device.may_have_lost |= w.setting["snapshot"] == "each"

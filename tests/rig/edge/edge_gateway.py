@@ -418,7 +418,7 @@ def read_object(r, segments):
         header = segments[segment]
         assert struct.unpack_from("<H", data, 6)[0] == len(header)
         data = data[:12] + header + data[12:]
-    return dict(sequence=sequence, time_ms=time_ms, key=f"{bucket}/{key}",
+    return dict(sequence=sequence, time_ms=time_ms, key=f"{bucket}/{key}", flags=flags,
                 meta=meta, envelope=None if flags & 1 else data)
 
 

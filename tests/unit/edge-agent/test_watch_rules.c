@@ -72,7 +72,7 @@ static const struct row {
     {"an interrupted file begins again", IN(OPEN), TURN_BROKEN_OFF, EITHER, EITHER, TO(NEW, LATER, 0)},
     {"room ends the wait at once", BLOCKED, TURN_RETRY, EITHER, EITHER, TO(NEW, NOW, 0)},
     {"a flush looks at a file again", IN(WRITTEN) | IN(STUCK), TURN_RETRY, EITHER, EITHER, TO(NEW, SETTLED, 0)},
-    {"an original is remembered", WAITING | IN(OPEN), TURN_STORED, YES, EITHER, TO(STORED, NOW, DO_UNLIST | DO_REMEMBER | DO_NOTE_NAME | COUNT_STORED)},
+    {"an original is remembered", WAITING | IN(OPEN), TURN_STORED, YES, EITHER, TO(STORED, NOW, DO_UNLIST | DO_REMEMBER | COUNT_STORED)},
     {"a file is stored", WAITING | IN(OPEN), TURN_STORED, NO, EITHER, TO(STORED, NOW, DO_UNLIST | COUNT_STORED)},
 
     {"an original stays", IN(STORED), TURN_UNCHANGED, YES, EITHER, TO(NONE, AS_BEFORE, 0)},
@@ -81,7 +81,7 @@ static const struct row {
     {"an unreadable stored file stays stored", IN(STORED), TURN_FAILED, NO, EITHER, TO(STORED, LATER, 0)},
     {"a hidden file rests before its deletion", IN(STORED), TURN_HIDDEN, NO, EITHER, TO(STORED, LATER, 0)},
     {"an undeletable file stays stored", IN(STORED), TURN_UNDELETABLE, NO, EITHER, TO(STORED, LATER, DO_SYNC)},
-    {"a deleted file frees its name", IN(STORED), TURN_DELETED, NO, EITHER, TO(NONE, AS_BEFORE, DO_NOTE_NAME)},
+    {"a deleted file is done with", IN(STORED), TURN_DELETED, NO, EITHER, TO(NONE, AS_BEFORE, 0)},
 };
 /* clang-format on */
 
