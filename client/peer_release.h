@@ -18,6 +18,8 @@
 /* A server names its release in each answer to that User-Agent. Releases up to
  * 0.8.0 name it only in their answer to /-/status. */
 #define PEER_RELEASE_HEADER "x-godwit-release"
+/* Likewise, it sends this header if it runs under the name `minio`. */
+#define PEER_RELEASE_AS_MINIO_HEADER "x-godwit-as-minio"
 #define PEER_RELEASE_TOO_OLD "which is too old for" /* is in each refusal */
 
 /* Returns true if @release is older than PEER_RELEASE_OLDEST. A text that does

@@ -100,6 +100,20 @@ int s3_client_validate_release(struct s3_client *c, struct err *err)
     return validate(c, peer, err);
 }
 
+int s3_client_ask_as_minio(struct s3_client *c, bool *out, struct err *err)
+{
+    struct s3_call k = {.method = "GET", .path = "/-/live"};
+    struct http_response r = {};
+    int rc = s3_call_unchecked(c, &k, &r, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    *out = http_response_text(&r, PEER_RELEASE_AS_MINIO_HEADER)[0] != '\0';
+    http_response_free(&r);
+    return 0;
+}
+
 /* Makes the request, and copies to @seen what its answer shows of the server.
  */
 static int call_and_observe(struct s3_client *c, struct s3_call *k,

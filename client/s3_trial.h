@@ -46,6 +46,9 @@ struct s3_peer {
     uint64_t time_ms; /* its clock, or 0 */
     char release[32]; /* a Godwit's PEER_RELEASE_HEADER, or "" */
 };
+/* Finds out whether the server is a Godwit under the name `minio`. */
+[[nodiscard]] int s3_client_ask_as_minio(struct s3_client *c, bool *out,
+                                         struct err *err);
 /* Like s3_client_head_bucket, and fills @peer if there is any answer. */
 int s3_client_greet(struct s3_client *c, const char *bucket,
                     struct s3_peer *peer, struct err *err);

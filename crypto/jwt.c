@@ -212,3 +212,16 @@ bool jwt_is_by(const struct jwt *t, const struct jwt_key *k)
     ERR_clear_error();
     return good;
 }
+
+bool jwt_is_by_secret(const struct jwt *t, const char *secret)
+{
+    uint8_t mac[EVP_MAX_MD_SIZE];
+    size_t len = 0;
+
+    /* OpenSSL's default provider always has this algorithm. */
+    CHECK(EVP_Q_mac(nullptr, "HMAC", nullptr, "SHA512", nullptr, secret,
+                    strlen(secret), (const uint8_t *)t->text, t->signed_len,
+                    mac, sizeof mac, &len) != nullptr);
+    return t->signature.len == len &&
+           mem_diff(mac, t->signature.data, len) == 0;
+}

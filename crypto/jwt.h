@@ -1,7 +1,7 @@
 /* jwt.h: verifies tokens that other parties have signed.
  *
  * It supports compact JSON Web Signatures with RS256 (RSA of 2,048 to 8,192
- * bits) or ES256 (P-256). The caller interprets the JSON.
+ * bits), ES256 (P-256) or HS512. The caller interprets the JSON.
  *
  * Source: RFC 7515 (JWS), RFC 7518 (algorithms), RFC 7519 (JWT).
  * Threads: any; a key is never changed once made.
@@ -40,5 +40,7 @@ int jwt_key_p256(const char *x, const char *y, struct jwt_key **out,
 void jwt_key_free(struct jwt_key *k); /* accepts NULL */
 /* Returns true if @k signed the token. */
 bool jwt_is_by(const struct jwt *t, const struct jwt_key *k);
+/* Returns true if the token is signed with HS512 and the shared @secret. */
+[[nodiscard]] bool jwt_is_by_secret(const struct jwt *t, const char *secret);
 
 #endif

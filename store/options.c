@@ -39,9 +39,6 @@ const struct config_row server_table[] = {
         "serves S3, /-/live, /-/ready and devices."),
     ROW("minio-admin", BOOL, minio_admin, NULL, 0, 0, NULL,
         "Serve MinIO's admin API, which `mc admin` uses."),
-    ROW("ignore-public-acls", BOOL, ignore_public_acls, NULL, 0, 0, NULL,
-        "Let no ACL make a bucket or object public, as in MinIO. Give it to "
-        "every server."),
     ROW("bucket-metrics", UINT, bucket_metrics, "0", 0, 1000, "N",
         "Give the N largest buckets their own series in /-/metrics, which "
         "anyone can read."),

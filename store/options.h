@@ -20,6 +20,7 @@ struct minio_habits {
     const char *key_password;   /* of --tls-key, or NULL */
     struct minio_hook *hooks;   /* store/events/minio_hooks.h */
     size_t hook_count;
+    bool has_public_metrics; /* MINIO_PROMETHEUS_AUTH_TYPE=public */
 };
 
 struct server_options {
@@ -27,7 +28,6 @@ struct server_options {
     char *listen;
     char *admin_listen;
     bool minio_admin;
-    bool ignore_public_acls;
     struct minio_habits minio;
     bool accept_new_drives;
     uint64_t drives;
@@ -102,5 +102,11 @@ uint64_t server_memory_bytes(const struct server_options *o,
 /* Validates the options. Returns ERR_BAD_INPUT, with a message that names the
  * option, if a value is invalid or two options conflict. */
 int options_check(const struct server_options *o, struct err *err);
+
+/* Returns true if the server runs under the name `minio`. @o may be NULL. */
+static inline bool server_is_minio(const struct server_options *o)
+{
+    return o != nullptr && o->minio.volumes.count > 0;
+}
 
 #endif

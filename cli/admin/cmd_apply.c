@@ -28,6 +28,7 @@
 #include "cli/frame/warnings.h"
 #include "cli/transfer/buckets.h"
 #include "client/s3_client.h"
+#include "client/s3_trial.h"
 #include "gateway/access/policy_lint.h"
 #include "policy/decision.h"
 #include "policy/iam_check.h"
@@ -50,6 +51,7 @@ struct declaration {
     struct answer file;
     struct s3_client *client; /* NULL in the first walk */
     bool writes;
+    bool as_minio;                /* the server runs under that name */
     const char *kind, *name;      /* of the item at hand */
     struct buf changes, warnings; /* lines, from the second walk */
     struct buf notices;           /* the server's, about the item at hand */
@@ -567,7 +569,8 @@ static int apply_user(struct declaration *d, const struct json_node *n,
                       struct err *err)
 {
     const struct json_node *p = json_at(n, "policy");
-    const char *ready = p != NULL ? ready_policies_find(p->text) : NULL;
+    const char *ready =
+        p != NULL ? ready_policies_find_as(d->as_minio, p->text) : NULL;
     char *text = p == NULL ? NULL
                  : p->kind == JSON_OBJECT
                      ? mem_strndup(p->raw, p->raw_len)
@@ -730,6 +733,17 @@ static void report(struct declaration *d, bool json, bool to_log)
     }
 }
 
+static int open_server(struct declaration *d, const struct cli_options *o,
+                       struct err *err)
+{
+    int rc = cli_open_admin(o, &d->client, err);
+
+    if (rc != 0 || json_at(d->file.root, "users") == nullptr) {
+        return rc;
+    }
+    return s3_client_ask_as_minio(d->client, &d->as_minio, err);
+}
+
 int cli_apply_file(const char *path, const struct cli_options *o,
                    enum cli_applying how, struct err *err)
 {
@@ -737,7 +751,7 @@ int cli_apply_file(const char *path, const struct cli_options *o,
     int rc = read_file(&d, err);
 
     warnings_collect(&d.notices);
-    if (rc == 0 && o != NULL && (rc = cli_open_admin(o, &d.client, err)) == 0 &&
+    if (rc == 0 && o != NULL && (rc = open_server(&d, o, err)) == 0 &&
         (rc = walk(&d, err)) == 0) {
         report(&d, o->json, how == APPLY_AND_LOG);
         d.writes = how != APPLY_NOTHING && d.changes.len > 0;

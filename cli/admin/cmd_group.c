@@ -39,7 +39,9 @@ static int put(const struct options *o, const char *name, bool update,
 {
     struct buf policy = {0};
     struct answer a = {0};
-    int rc = o->policy != NULL ? ready_policy_read(o->policy, &policy, err) : 0;
+    int rc = o->policy != NULL
+                 ? ready_policy_read(&o->common, o->policy, &policy, err)
+                 : 0;
 
     if (rc == 0) {
         rc = cli_post(&o->common, PATH,
@@ -132,7 +134,7 @@ static int check_same_policy(const struct options *o, const char *name,
 {
     struct buf policy = {0};
     struct answer a = {0};
-    int rc = ready_policy_read(o->policy, &policy, err);
+    int rc = ready_policy_read(&o->common, o->policy, &policy, err);
 
     buf_char(&policy, '\0');
     if (rc == 0) {

@@ -104,7 +104,7 @@ static int read_policy(const struct options *o, struct buf *out,
     int rc = 0;
 
     if (o->policy != NULL) {
-        rc = ready_policy_read(o->policy, out, err);
+        rc = ready_policy_read(&o->common, o->policy, out, err);
     }
     buf_char(out, '\0');
     return rc;

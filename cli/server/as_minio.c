@@ -58,7 +58,7 @@ static const struct config_row flags[] = {FLAG("address", address),
  * how data is kept. Each is harmless only with the value beside it. */
 static const char guards[] =
     "KMS_=off SSE_=off IDENTITY_=off POLICY_=off IAM_=off AUDIT_=off WORM=off "
-    "API_ROOT_ACCESS=on API_CORS_ALLOW_ORIGIN=* PROMETHEUS_AUTH_TYPE=public "
+    "API_ROOT_ACCESS=on API_CORS_ALLOW_ORIGIN=* "
     "STORAGE_CLASS_STANDARD=EC:0 ETCD_= CONFIG= INTERFACE= USERNAME= UID= "
     "VOLUMES= ARGS= ENDPOINTS= ";
 
@@ -298,6 +298,16 @@ static unsigned take_authorities(const char *certs)
     return count;
 }
 
+/* MinIO does so too, and so services beside it often share its certificate. */
+static void trust_own_certificate(const char *certs)
+{
+    char *path = mem_printf("%s/public.crt", certs);
+
+    /* The server reports a file that is not valid when it loads it. */
+    http_client_trust_also(path, &(struct err){{0}});
+    free(path);
+}
+
 static void take_network(void)
 {
     const char *listen = take("MINIO_ADDRESS", ":9000");
@@ -323,6 +333,7 @@ static void take_network(void)
         fs_has(dir, "public.crt")) {
         ADD(words, "--tls-cert=%s/public.crt", dir);
         ADD(words, "--tls-key=%s/private.key", dir);
+        trust_own_certificate(dir);
         s.minio.key_password = take("MINIO_CERT_PASSWD", NULL);
     } else if (((s.certs != NULL || s.config != NULL) && !has_authorities) ||
                (access(dir, F_OK) == 0 && fs_has(dir, "private.key"))) {
@@ -482,6 +493,8 @@ static int take_settings(int argc, char **argv, struct err *err)
     }
     drop_image_default("MINIO_KMS_SECRET_KEY_FILE", "kms_master_key");
     minio_hooks_take(&s.minio);
+    s.minio.has_public_metrics =
+        text_ieq(take("MINIO_PROMETHEUS_AUTH_TYPE", "jwt"), "public");
     if (take_arguments(argc, argv, err) != 0 ||
         take_either("MINIO_ACCESS_KEY", "MINIO_ROOT_USER", id, err) != 0 ||
         take_either("MINIO_SECRET_KEY", "MINIO_ROOT_PASSWORD", key, err) != 0 ||

@@ -54,6 +54,7 @@ static void learn_all(void)
 #define X(method, path, op, handler, flags) "godwit:" #op,
     static const char *const others[] = {ADMIN_ROUTES(X) "godwit:Metrics",
                                          "godwit:Health",
+                                         "admin:Prometheus",
                                          "sts:AssumeRole",
                                          "sts:AssumeRoleWithWebIdentity",
                                          "sts:GetSessionToken",

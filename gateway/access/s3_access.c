@@ -600,35 +600,18 @@ static bool judge_missing(struct request *r)
         r->recheck = true;
         return true;
     }
-    if (dialect_is_minio(r) && strcmp(r->bucket, S3_MINIO_BUCKET) == 0) {
-        return reply_refuse(r, S3_NoSuchBucket,
-                            "Godwit does not serve this path of MinIO. Its "
-                            "own metrics are at /-/metrics");
-    }
     return reply_refuse(r, S3_NoSuchBucket, NULL);
 }
 
 bool s3_drops_acl(struct request *r, const struct access_bucket *b,
                   const struct s3_effect *e)
 {
-    const char *action = e->key != NULL ? "s3:PutObjectAcl" : "s3:PutBucketAcl";
-    enum audit_rule rule = r->rule; /* that of the operation itself */
-    bool drops;
-
     if (!dialect_is_minio(r) ||
         (b != NULL && (b->block & ACCESS_BLOCK_ACLS) != 0)) {
         return false;
     }
-    if (r->user == NULL && e->key != NULL) {
-        return true; /* in MinIO, only the bucket's policy opens an upload */
-    }
-    if (!r->store->options->ignore_public_acls || !s3_grants_public(r)) {
-        return false;
-    }
-    drops = (b != NULL && b->ownership == ACCESS_OWNER_ENFORCED) ||
-            !may_with_upload(r, b, action, *e);
-    r->rule = rule;
-    return drops;
+    /* In MinIO, only the bucket's policy opens an upload. */
+    return s3_grants_public(r) || (r->user == NULL && e->key != NULL);
 }
 
 /* What an upload carries along needs the action that it would need alone.

@@ -109,10 +109,9 @@ bool s3_may_be_told(struct request *r, const char *bucket, const char *key);
  * reply was made. */
 bool s3_require_acl(struct request *r);
 /* Returns true if the request is to be served as if it had no ACL. That is so
- * under the name minio with --ignore-public-acls, for a public ACL that the
- * caller may not set on the new bucket or object @e, or where ACLs are
- * disabled. Under that name it is so for every anonymous upload. @b is
- * NULL for a bucket. */
+ * under the name minio for a public ACL on the new bucket or object @e, and for
+ * every anonymous upload, unless the bucket @b blocks public ACLs. @b is NULL
+ * for a new bucket. */
 bool s3_drops_acl(struct request *r, const struct access_bucket *b,
                   const struct s3_effect *e);
 /* Worker: see that r->target is there, which root is let in without. False: a

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "crypto/base64.h"
 #include "crypto/digest.h"
+#include "crypto/jwt.h"
 #include "crypto/requests/sigv2.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/access/s3_access.h"
@@ -623,6 +624,23 @@ bool s3_authenticate_key(struct request *r, const char *access_key,
             sigv4_verify(&s, v4, v4->region, r->signing_key, r->time_ms, &err);
     }
     return status == SIGV4_OK || refuse(r, status, &err);
+}
+
+bool s3_authenticate_token(struct request *r, const char *access_key,
+                           const struct jwt *t)
+{
+    if (strlen(access_key) >= sizeof r->auth.access_key) {
+        return reply_refuse(r, S3_InvalidAccessKeyId, nullptr);
+    }
+    strcpy(r->auth.access_key, access_key);
+    const char *secret = secret_of(r, nullptr);
+    if (secret == nullptr) {
+        return false;
+    }
+    if (secret[0] == '\0' || !jwt_is_by_secret(t, secret)) {
+        return reply_refuse(r, S3_SignatureDoesNotMatch, nullptr);
+    }
+    return note_use(r);
 }
 
 bool s3_authenticate_again(struct request *r)

@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 
+struct jwt;
 struct request;
 
 /* Who asks, and may they? Fills r->auth and r->signing_key. Returns false if
@@ -17,6 +18,11 @@ bool s3_authenticate(struct request *r);
  * any region. Returns false if an error reply was sent. */
 bool s3_authenticate_key(struct request *r, const char *access_key,
                          const char *secret);
+/* Accepts the token @t if the secret of @access_key has signed it. Fills
+ * r->auth as above. Returns false if an error reply was sent. */
+[[nodiscard]] bool s3_authenticate_token(struct request *r,
+                                         const char *access_key,
+                                         const struct jwt *t);
 /* After s3_authenticate: looks the caller up anew, and refuses credentials that
  * have ended or changed since. Returns false if an error reply was sent. */
 bool s3_authenticate_again(struct request *r);

@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "base/err.h"
-#include "base/log.h"
 #include "base/names.h"
 #include "base/s3/blank_header.h"
 #include "gateway/access/iam_call.h"
@@ -30,7 +29,6 @@
 #define TRIES 5 /* when an object changes between read and commit */
 #define FULL_CONTROL_OF_OWNER "bucket-owner-full-control"
 #define PUBLIC_GROUPS "http://acs.amazonaws.com/groups/global/"
-#define PUBLIC_WARNING_MS (3600 * 1000) /* between two lines of the log */
 
 /* ---- who has a canonical id ---- */
 
@@ -295,26 +293,6 @@ static const char *owner_of_put(const struct request *r,
                : r->user->owner;
 }
 
-/* An application that was set up for MinIO may send such an ACL unawares. */
-static void warn_of_public_upload(const struct request *r,
-                                  const struct acl *acl)
-{
-    static atomic_ullong next_ms;
-    unsigned long long due_ms = atomic_load(&next_ms);
-
-    if (dialect_is_minio(r) && acl_is_public(acl) &&
-        (r->target->block & ACCESS_IGNORE_ACLS) == 0 && r->time_ms >= due_ms &&
-        atomic_compare_exchange_strong(&next_ms, &due_ms,
-                                       r->time_ms + PUBLIC_WARNING_MS)) {
-        log_line(LOG_WARN,
-                 "an upload's ACL makes it public, which MinIO would not do",
-                 "bucket", r->bucket, "todo",
-                 "to keep such objects private, add --ignore-public-acls to "
-                 "GODWIT_OPTIONS",
-                 NULL);
-    }
-}
-
 bool s3_grants_put(struct request *r, struct buf *attrs)
 {
     const struct access_bucket *b;
@@ -341,8 +319,6 @@ bool s3_grants_put(struct request *r, struct buf *attrs)
     good = !asked || take_headers(r, &p, &acl);
     if (good && acl.owner[0] == '\0') {
         make_private(&acl, p.owner);
-    } else if (good) {
-        warn_of_public_upload(r, &acl);
     }
     if (good && !p.enforced &&
         (strcmp(p.owner, b->owner) != 0 ||
@@ -471,7 +447,13 @@ static bool take_list(struct request *r, const struct place *p,
     if (!headers && r->document.len == 0) {
         return reply_refuse(r, S3_MissingSecurityHeader, NULL);
     }
-    return headers ? take_headers(r, p, out) : take_document(r, p, old, out);
+    if (!(headers ? take_headers(r, p, out) : take_document(r, p, old, out))) {
+        return false;
+    }
+    return !dialect_is_minio(r) || !acl_is_public(out) ||
+           reply_refuse(r, S3_NotImplemented,
+                        "as in MinIO, an ACL makes nothing public; set a "
+                        "bucket policy, for example with `mc anonymous set`");
 }
 
 /* @acl without an owner is private. */

@@ -22,7 +22,7 @@ constexpr uint64_t DIALECT_MINIO_PAGE_MAX = 10000;
 /* Returns true if the server was started under the name "minio". */
 static inline bool dialect_is_minio(const struct request *r)
 {
-    return r->store != NULL && r->store->options->minio.volumes.count > 0;
+    return r->store != NULL && server_is_minio(r->store->options);
 }
 
 /* Returns true if MinIO's client mc has sent the request, whatever the server's

@@ -218,28 +218,24 @@ static const char *built_in(const char *name)
     return ready_policies_find(name);
 }
 
-/* Writes the built-in policy @name. Under the name minio it also has MinIO's
- * names for the calls that it allows, or a copy would lose them in translation.
- */
+/* Writes the built-in policy @name. Under the name minio, consoleAdmin also has
+ * MinIO's name for all calls, or a copy would lose them in translation. */
 static void put_built_in(struct minio_call *c, const char *member,
                          const char *name)
 {
     static const char end[] = "]}";
-    const char *document = built_in(name);
-    const char *actions =
-        strcmp(name, "consoleAdmin") == 0 ? "\"admin:*\""
-        : strcmp(name, "diagnostics") == 0
-            ? "\"admin:ServerInfo\",\"admin:StorageInfo\",\"admin:Heal\""
-            : NULL;
+    const bool as_minio = dialect_is_minio(c->r);
+    const char *original = as_minio ? ready_policies_of_minio(name) : nullptr;
+    const char *document = original != nullptr ? original : built_in(name);
 
-    if (actions == NULL || !dialect_is_minio(c->r)) {
+    if (!as_minio || strcmp(name, "consoleAdmin") != 0) {
         json_write_raw(&c->json, member, "%s", document);
         return;
     }
     CHECK(text_ends(document, end));
-    json_write_raw(
-        &c->json, member, "%.*s,{\"Effect\":\"Allow\",\"Action\":[%s]}%s",
-        (int)(strlen(document) - strlen(end)), document, actions, end);
+    json_write_raw(&c->json, member,
+                   "%.*s,{\"Effect\":\"Allow\",\"Action\":[\"admin:*\"]}%s",
+                   (int)(strlen(document) - strlen(end)), document, end);
 }
 
 /* Free @found and @record even after a failure. */
@@ -436,7 +432,9 @@ static bool may_have_as_own(const struct iam_record *record, const char *name)
         return false;
     }
     return iam_list_find(&record->about, IAM_IMPORTED) != NULL ||
-           (built_in(name) != NULL && strcmp(own, built_in(name)) == 0);
+           (built_in(name) != NULL &&
+            (strcmp(own, built_in(name)) == 0 ||
+             strcmp(own, ready_policies_built_in_as(true, name)) == 0));
 }
 
 static int detach_one(struct iam_record *record, struct association *a,

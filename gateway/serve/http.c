@@ -215,6 +215,9 @@ static void add_identity(struct request *r, add_header add, void *arg)
     snprintf(text, sizeof text, "%llu", id);
     add(arg, REPLICA_STORE_HEADER, text);
     add(arg, PEER_RELEASE_HEADER, format_program());
+    if (server_is_minio(r->store->options)) {
+        add(arg, PEER_RELEASE_AS_MINIO_HEADER, "1");
+    }
     if (standing_is_drill()) {
         add(arg, REPLICA_DRILL_HEADER, "1");
     }

@@ -20,6 +20,7 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/minio_api.h"
+#include "gateway/http/minio_metrics.h"
 #include "gateway/http/request.h"
 #include "gateway/http/s3_router.h"
 #include "gateway/http/same_bucket.h"
@@ -583,13 +584,14 @@ bool http_read_headers(struct request *r)
         return false;
     }
     if (is_at_console_port(r) &&
-        names_have(STRINGS("/-/metrics", "/-/health"), r->path)) {
+        (names_have(STRINGS("/-/metrics", "/-/health"), r->path) ||
+         minio_metrics_is(r))) {
         return refuse_at_console_port(r);
     }
     if (request_is_admin(r)) {
         return route_admin(r);
     }
-    r->op = minio_probe(r);
+    r->op = minio_metrics_is(r) ? S3_OP_Metrics : minio_probe(r);
     return true;
 }
 
@@ -608,6 +610,9 @@ bool http_judge_headers(struct request *r)
     r->revision = meta_access_revision(r->store->meta);
     if (r->op == S3_OP_Website) {
         return judge_website(r);
+    }
+    if (r->op == S3_OP_Metrics && dialect_is_minio(r)) {
+        return minio_metrics_admit(r);
     }
     if (request_is_admin(r)) {
         return judge_admin(r);
@@ -660,6 +665,10 @@ static bool judge_anew(struct request *r)
     r->revision = meta_access_revision(r->store->meta);
     r->recheck = false;
     buf_clear(&r->reply_headers); /* s3_authorize adds its own again */
+    if (r->op ==
+        S3_OP_Metrics) { /* it changes nothing, and waits for nothing */
+        return true;
+    }
     /* The handler of MinIO's admin API authorizes by itself. */
     return s3_authenticate_again(r) &&
            (r->op == S3_OP_MinioAdmin || s3_authorize(r));

@@ -31,7 +31,6 @@ services:
     stop_grace_period: 90s
     environment:
       <<: *root
-      GODWIT_OPTIONS: --ignore-public-acls
     ports: ["127.0.0.1:9000:9000", "127.0.0.1:9001:9001"]
     volumes: ["godwit-data:/data"]
 

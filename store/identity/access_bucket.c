@@ -165,7 +165,7 @@ int access_bucket_read(const struct store *store, const char *bucket,
     access_account(b->owner, b->account);
     b->site = replica_site(store->cluster_id, &row);
     b->block = access_block_of(block->value, block->len);
-    if (store->options != NULL && store->options->ignore_public_acls) {
+    if (server_is_minio(store->options)) {
         b->block |= ACCESS_IGNORE_ACLS;
     }
     b->requester_pays = requester_pays(pays->value, pays->len);

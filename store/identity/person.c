@@ -47,7 +47,7 @@ int person_policy(const struct store *store, const char *name, char **out,
     if (rc != ERR_NOT_FOUND) {
         return rc;
     }
-    text = ready_policies_built_in(name);
+    text = ready_policies_built_in_as(server_is_minio(store->options), name);
     if (text == NULL) {
         return err_set(err, ERR_NOT_FOUND, "there is no policy %.128s", name);
     }

@@ -148,7 +148,7 @@ static int read_policy(const struct store *store, struct session *s,
     struct buf text = {0};
     int rc;
 
-    if (store->options->minio.volumes.count == 0) {
+    if (!server_is_minio(store->options)) {
         return iam_read(IAM_IDENTITY, NULL, c->policy, c->policy_len,
                         &s->policy, err);
     }

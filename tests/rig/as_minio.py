@@ -8,6 +8,7 @@ KEYS = {"MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password"}
 
 class Minio(Server):
     credentials = ("admin", "password")
+    signs_for_metrics = True
 
     def __init__(self, top, *words, env=KEYS, start=True):
         self.link = top / "minio"

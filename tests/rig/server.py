@@ -249,9 +249,11 @@ class Server:
             match = re.search(r"VmRSS:\s+(\d+) kB", file.read())
         return int(match.group(1)) * 1024
 
+    signs_for_metrics = False
+
     def metrics(self):
         """Lines of /-/metrics as {name{labels}: value}."""
-        reply = self.raw().request("GET", path="/-/metrics", sign=False)
+        reply = self.raw().request("GET", path="/-/metrics", sign=self.signs_for_metrics)
         assert reply.status == 200, reply
         out = {}
         for line in reply.body.decode().splitlines():

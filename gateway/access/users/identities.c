@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/user_row.h"
@@ -286,7 +287,9 @@ int identities_policy_arn(struct request *r, const char *account,
                           const char *name, char arn[ACCESS_ARN_MAX],
                           struct err *err)
 {
-    const char *ready = ready_policies_find(name);
+    const bool as_minio = dialect_is_minio(r);
+    const char *ready = ready_policies_find_as(as_minio, name);
+    const char *original = as_minio ? ready_policies_of_minio(name) : nullptr;
     char row[META_USER_MAX + 1], owner[OWNER_NAME_SIZE], id[13];
     struct meta_user found;
     struct iam_record record;
@@ -297,7 +300,13 @@ int identities_policy_arn(struct request *r, const char *account,
     }
     rc = identities_read(r, &iam_policies, row, &found, &record, err);
     if (rc == ERR_NOT_FOUND && ready != NULL) {
-        identities_add_version(&record, ready, true, r->time_ms);
+        if (original != nullptr) {
+            /* An empty record has room for one version. */
+            CHECK(identities_set_only_version(&record, original, ready,
+                                              r->time_ms, err) == 0);
+        } else {
+            identities_add_version(&record, ready, true, r->time_ms);
+        }
         rc = identities_create(r, &iam_policies, row, &record, err);
         if (rc == ERR_EXISTS) { /* another request was faster */
             iam_record_free(&record);
@@ -364,7 +373,8 @@ int identities_check_policy_removal(struct request *r, const char *row,
     if (!text_starts(row, "/" IAM_POLICY)) {
         return 0;
     }
-    built_in = ready_policies_built_in(short_name(&iam_policies, row));
+    built_in = ready_policies_built_in_as(dialect_is_minio(r),
+                                          short_name(&iam_policies, row));
     if (built_in == NULL) {
         return 0;
     }

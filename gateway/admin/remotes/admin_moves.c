@@ -202,24 +202,21 @@ static int keep_key(struct request *r, struct err *err)
 static void warn_of_public_acls(struct request *r,
                                 const struct access_bucket *b)
 {
-    const bool is_ignored = r->store->options->ignore_public_acls;
-
+    if (dialect_is_minio(r)) {
+        return;
+    }
     if (b->ownership == ACCESS_OWNER_ENFORCED) {
-        if (!is_ignored || !dialect_is_minio(r)) {
-            notices_add(r,
-                        "MinIO ignores the ACL public-read of an upload, but a "
-                        "bucket that has MinIO's policy refuses such an upload "
-                        "here; if your applications send that ACL, run the "
-                        "servers under the name minio with "
-                        "--ignore-public-acls");
-        }
+        notices_add(r,
+                    "MinIO ignores the ACL public-read of an upload, but a "
+                    "bucket that has MinIO's policy refuses such an upload "
+                    "here; if your applications send that ACL, run the server "
+                    "under the name minio");
     } else if ((b->block & (ACCESS_IGNORE_ACLS | ACCESS_BLOCK_ACLS)) == 0) {
         notices_add(r,
                     "MinIO ignores the ACL public-read of an upload, but here "
                     "it makes the object public, or the upload is refused if "
                     "its user may not do that; if your applications send that "
-                    "ACL, run the servers under the name minio with "
-                    "--ignore-public-acls");
+                    "ACL, run the server under the name minio");
     }
 }
 

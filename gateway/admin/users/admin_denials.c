@@ -227,7 +227,7 @@ static bool search_idle(struct store *store)
     report_begin(&gaps[DENY_GAP_VERSIONS]);
     idle.everybody = &everybody;
     idle.unnamed = 0;
-    idle.ignores_public_acls = store->options->ignore_public_acls;
+    idle.ignores_public_acls = server_is_minio(store->options);
     done = principals_load(&everybody, NULL) == 0;
     if (done) {
         report_begin(&idle.report);

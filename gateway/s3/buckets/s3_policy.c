@@ -231,30 +231,8 @@ void s3_put_bucket_policy(struct request *r)
     meta_bucket_free(&bucket);
 }
 
-/* mc now calls the bucket private. Only a scan could tell whether it is. */
-static void warn_of_public_acls(struct request *r)
-{
-    struct access_bucket *b = NULL;
-    struct err err = {{0}};
-
-    if (dialect_is_minio(r) && dialect_is_mc(r) &&
-        access_bucket_read(r->store, r->bucket, &b, &err) == 0 &&
-        b->ownership != ACCESS_OWNER_ENFORCED &&
-        (b->block & ACCESS_IGNORE_ACLS) == 0) {
-        log_line(
-            LOG_WARN,
-            "without a policy, any object with a public ACL is still public",
-            "bucket", r->bucket, "todo",
-            "to keep such objects private, add --ignore-public-acls to "
-            "GODWIT_OPTIONS",
-            NULL);
-    }
-    access_bucket_free(b);
-}
-
 void s3_delete_bucket_policy(struct request *r)
 {
-    warn_of_public_acls(r);
     set_policy(r, "", 0);
 }
 

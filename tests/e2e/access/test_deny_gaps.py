@@ -164,9 +164,6 @@ def test_settings_that_stop_public_acls_end_the_advice(store):
     root.s3.put_bucket_ownership_controls(
         Bucket="enforces", OwnershipControls={"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]})
     await_places(store, "grants", {"user shop"})
-    store.flags.append("--ignore-public-acls")
-    store.restart()
-    assert lines(store, "grants") == []
 
 
 def test_many_gaps_are_counted_and_hide_none_of_the_other_kind(store):

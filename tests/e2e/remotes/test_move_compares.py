@@ -174,14 +174,12 @@ def test_only_a_policy_that_differs_is_said_to_be_replaced(old, move, action, di
     assert ('setting "policy" was replaced' in move("start")) == differs
 
 
-@pytest.mark.parametrize("options, status", [("", 400), ("--ignore-public-acls", 200)])
-def test_the_start_names_the_option_for_uploads_with_a_public_acl(old, tmp_path, options, status):
+def test_under_the_name_minio_a_migrated_bucket_takes_uploads_with_a_public_acl(old, tmp_path):
     old.documents["policy"] = json.dumps(policy(("Allow", "s3:GetObject", ("Principal", "*")))).replace("/*", "/open/*")
-    new = Minio(tmp_path, tmp_path / "volume", env={"MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password",
-                                         "GODWIT_OPTIONS": options})
+    new = Minio(tmp_path, tmp_path / "volume")
     try:
-        assert ("--ignore-public-acls" in Move(new, old.endpoint, old.credentials, tmp_path)("start")) == (status != 200)
-        assert new.raw().request("PUT", "photos", "mine", headers={"x-amz-acl": "public-read"}).status == status
+        assert "public-read" not in Move(new, old.endpoint, old.credentials, tmp_path)("start")
+        assert new.raw().request("PUT", "photos", "mine", headers={"x-amz-acl": "public-read"}).status == 200
         with pytest.raises(urllib.error.HTTPError, match="403"):
             urllib.request.urlopen(f"{new.endpoint}/photos/mine")
     finally:

@@ -278,20 +278,6 @@ def test_a_private_key_may_have_a_password(minio, tmp_path):
         "GET", path="/-/live", sign=False).status == 200
 
 
-def test_a_public_acl_is_logged_or_ignored(minio, tmp_path):
-    mc = {"User-Agent": "MinIO (linux; amd64) minio-go/v7.0.90 mc/RELEASE.2025-08-13T08-35-41Z"}
-    for options, status, warnings in ("", 200, 1), ("--ignore-public-acls", 403, 0):
-        server = minio(tmp_path / "volume", env={**KEYS, "GODWIT_OPTIONS": options})
-        before = {text: server.log(10000).count(text) for text in ("MinIO would not do", "a public ACL is still public")}
-        server.raw().request("PUT", "photos")
-        for key in "ab":
-            assert server.raw().put("photos", key, headers={"x-amz-acl": "public-read"}).status == 200
-        assert server.raw().request("DELETE", "photos", query={"policy": ""}, headers=mc).status == 204
-        assert server.raw().get("photos", "a", sign=False).status == status
-        server.stop()
-        assert [server.log(10000).count(text) - count for text, count in before.items()] == [warnings] * 2
-
-
 def test_without_keys_minioadmin_is_refused(minio, tmp_path):
     server = minio(tmp_path / "volume", env={})
     server.credentials = ("minioadmin", "minioadmin")

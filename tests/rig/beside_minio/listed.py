@@ -24,14 +24,6 @@ class Difference:
 
 
 DIFFERENCES = [
-    Difference("an upload with `x-amz-acl: public-read`", "stays private",
-               "**is public**, and the log warns at most once an hour. "
-               "The uploader needs the right to set ACLs", AWS, """
-        anonymous gets an object with a public ACL: answer: 403 AccessDenied -> 200
-        * puts with the acl public-read: answer: 200 -> 403 AccessDenied"""),
-    Difference("a user with the policy `readonly`", "reads objects whose names it knows",
-               "**also lists** buckets and objects, and reads settings", "the built-in policies are Godwit's", """
-        user lists with readonly: answer: 403 AccessDenied -> 200"""),
     Difference("a key with a leading slash", "loses the slash", "keeps it, so `/a` and `a` are two objects", AWS, """
         root gets it without the slash: answer: 200 -> 404 NoSuchKey"""),
     Difference("a key with `//` or `/./`; CORS rules; a repeated completion of an upload; a backward range; "

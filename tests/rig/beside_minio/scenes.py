@@ -340,6 +340,13 @@ def applications(s):
     reader, _ = add_user(s, "reader", "readonly")
     reader("lists with readonly", "GET", "app?prefix=old")
     reader("reads with readonly", "GET", "app/old")
+    reader("reads a setting with readonly", "GET", "app?versioning")
+    reader("misses an object with readonly", "GET", "app/missing")
+    writer, _ = add_user(s, "writer", "writeonly")
+    writer("writes with writeonly", "PUT", "app/written", "x")
+    writer("reads with writeonly", "GET", "app/written")
+    s.root("removes what was written", "DELETE", "app/written")
+    s.root("publishes by an ACL", "PUT", "app/old?acl", headers={"x-amz-acl": "public-read"})
 
 
 @scene
