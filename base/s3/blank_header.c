@@ -16,15 +16,16 @@ bool blank_header(const char *name, const char *value)
         /* Without it, a copy would replace its target with an empty object. */
         "x-amz-copy-source",
         /* A signature needs it. */
-        "x-amz-content-sha256", NULL};
+        "x-amz-content-sha256",
+        /* Without it, a write would replace whatever is there. */
+        "if-match", NULL};
 
-    if (value[0] != '\0') {
+    if (value[0] != '\0' || names_have_any_case(significant, name)) {
         return false;
     }
     if (begins(name, "x-amz-")) {
         /* Metadata may be empty, and no SDK fills in Godwit's own headers. */
-        return !begins(name, "x-amz-meta-") && !begins(name, "x-amz-godwit-") &&
-               !names_have_any_case(significant, name);
+        return !begins(name, "x-amz-meta-") && !begins(name, "x-amz-godwit-");
     }
     /* AWS and MinIO both refuse an empty Content-MD5. */
     return begins(name, "if-") || strcasecmp(name, "range") == 0;

@@ -121,7 +121,7 @@ static void send_object(struct request *r, struct buf *fields, const char *etag,
                    (unsigned long long)(r->skip + r->left - 1),
                    (unsigned long long)size);
     }
-    if (match != NULL && strcmp(match, "*") != 0 &&
+    if (match != NULL && *match != '\0' && strcmp(match, "*") != 0 &&
         (*etag == '\0' || strstr(match, etag) == NULL)) {
         local_error(r, 412, "PreconditionFailed",
                     "the object has another ETag");

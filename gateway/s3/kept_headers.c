@@ -12,7 +12,6 @@
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/http/request.h"
-#include "gateway/s3/s3_sse.h"
 #include "meta/command/command.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
@@ -48,19 +47,6 @@ static const struct {
 
 /* ---- from a request ---- */
 
-/* Does the header ask for what is not there? To take the object without it
- * would be to pretend. */
-static bool is_refused(const char *name)
-{
-    static const char sse[] = "x-amz-server-side-encryption-";
-    static const char hold[] = "x-amz-object-lock-event-hold-";
-
-    return strncasecmp(name, sse, strlen(sse)) == 0 || /* but s3_sse_knows */
-           strncasecmp(name, hold, strlen(hold)) == 0 ||
-           text_ieq(name, "x-amz-object-lock-event-hold") ||
-           text_ieq(name, "x-amz-write-offset-bytes");
-}
-
 static bool judge_redirect(struct request *r, const char *value)
 {
     if (value[0] == '/' || text_starts(value, "http://") ||
@@ -76,13 +62,6 @@ static bool judge_redirect(struct request *r, const char *value)
 /* Of one whose name begins with x-amz-. */
 static bool judge_header(struct request *r, const char *name, const char *value)
 {
-    if (s3_sse_knows(name, value)) { /* s3_sse_asked */
-        return true;
-    }
-    if (is_refused(name)) {
-        return reply_refuse(r, S3_NotImplemented,
-                            "the header %.64s is not implemented", name);
-    }
     if (text_ieq(name, CLASS) && !s3_attrs_is_class(value) &&
         !class_is_open(r->store, value, true)) {
         return reply_refuse(r, S3_InvalidStorageClass, NULL);

@@ -15,8 +15,7 @@ struct request;
 #define S3_USER_METADATA_MAX 2048
 
 /* Append the attrs of @r's headers to @out; false: a reply was made
- * (MetadataTooLarge, InvalidArgument, InvalidStorageClass, NotImplemented for
- * headers that ask for what is not there yet, such as encryption). */
+ * (MetadataTooLarge, InvalidArgument, InvalidStorageClass). */
 bool kept_headers_from(struct request *r, struct buf *out);
 
 /* Reply headers for GET and HEAD: all attrs; checksums only when

@@ -79,7 +79,7 @@ enum s3_condition_result s3_conditions_get(const char *if_match,
 
     /* RFC 9110 section 13.2.2, steps 1 to 4: an ETag is asked before, and
      * instead of, the date of its pair. */
-    if (if_match != NULL) {
+    if (if_match != NULL && if_match[0] != '\0') {
         if (!etag_in(if_match, etag, true)) {
             return S3_CONDITION_FAILED;
         }
@@ -165,17 +165,9 @@ refused:
 
 bool s3_put_conditions(struct request *r, struct meta_condition *out)
 {
-    static const char *const dates[] = {"if-modified-since",
-                                        "if-unmodified-since"};
     enum s3_error refusal;
     const char *why;
 
-    for (size_t i = 0; i < sizeof dates / sizeof dates[0]; i++) {
-        if (request_header(r, dates[i]) != NULL) {
-            return reply_refuse(r, S3_NotImplemented,
-                                "%s is not supported on a write", dates[i]);
-        }
-    }
     if (!s3_put_conditions_parse(request_header(r, "if-match"),
                                  request_header(r, "if-none-match"), out,
                                  &refusal, &why)) {

@@ -31,7 +31,7 @@ enum s3_condition_result {
 
 /* Judge the values of the four headers (NULL when missing) for an object with
  * @etag (no quotes) that was changed at @modified_ms. Dates that are none are
- * ignored. */
+ * ignored, and so is an empty If-Match. */
 enum s3_condition_result s3_conditions_get(const char *if_match,
                                            const char *if_none_match,
                                            const char *if_modified_since,
@@ -54,8 +54,7 @@ char *s3_etag_parse(const char *text);
 bool s3_put_conditions_parse(const char *if_match, const char *if_none_match,
                              struct meta_condition *out, enum s3_error *refusal,
                              const char **why);
-/* The same of @r's headers; false: a reply was made. Dates on writes
- * (If-Modified-Since, If-Unmodified-Since) are refused as NotImplemented. */
+/* The same of @r's headers; false: a reply was made. */
 bool s3_put_conditions(struct request *r, struct meta_condition *out);
 void s3_put_conditions_free(struct meta_condition *c);
 

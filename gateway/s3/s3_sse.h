@@ -34,8 +34,8 @@ bool s3_sse_asked(struct request *r, struct sse_how *how);
 /* SSE-C: the client's key, where @r has one, for the object or (@source) for
  * the source of a copy. False: a reply was made. */
 bool s3_sse_client(struct request *r, bool source, struct sse_how *how);
-/* Is the header one of those that are obeyed, or an empty context? */
-bool s3_sse_knows(const char *header, const char *value);
+/* Returns true if the header gives an encryption context that says nothing. */
+bool s3_sse_is_empty_context(const char *header, const char *value);
 
 /* ---- what seals ---- */
 

@@ -1,11 +1,9 @@
 /* What a request asks of encryption: its headers, else its bucket's default. */
 #include <string.h>
-#include <strings.h>
 
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/mem.h"
-#include "base/names.h"
 #include "base/text.h"
 #include "crypto/base64.h"
 #include "crypto/digest.h"
@@ -130,22 +128,9 @@ static bool is_empty_context(const char *base64)
     return is_empty;
 }
 
-bool s3_sse_knows(const char *header, const char *value)
+bool s3_sse_is_empty_context(const char *header, const char *value)
 {
-    static const char *const known[] = {SSE,
-                                        KEY_ID,
-                                        BUCKET_KEY,
-                                        SSE "-customer-algorithm",
-                                        SSE "-customer-key",
-                                        SSE "-customer-key-MD5",
-                                        REPLICA_SEALED_HEADER,
-                                        NULL};
-
-    if (text_ieq(header, CONTEXT)) {
-        return is_empty_context(value);
-    }
-    return strncasecmp(header, SSE, strlen(SSE)) == 0 &&
-           names_have_any_case(known, header);
+    return text_ieq(header, CONTEXT) && is_empty_context(value);
 }
 
 /* x-amz-server-side-encryption and what goes with it. False: a reply was

@@ -27,6 +27,7 @@
 #include "gateway/s3/buckets/s3_control.h"
 #include "gateway/s3/forms/s3_post.h"
 #include "gateway/s3/s3_extension.h"
+#include "gateway/s3/s3_inputs.h"
 #include "gateway/s3/upload/s3_upload.h"
 #include "gateway/serve/http_internal.h"
 #include "gateway/serve/http_message.h"
@@ -657,7 +658,7 @@ bool http_judge_headers(struct request *r)
     if (!s3_post_is(r) && !is_query(r) && !s3_authorize(r)) {
         return false;
     }
-    return judge_body(r);
+    return s3_inputs_validate(r) && judge_body(r);
 }
 
 static bool judge_anew(struct request *r)

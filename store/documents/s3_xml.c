@@ -183,15 +183,16 @@ void xml_checksum(struct buf *b, enum digest_kind kind, const char *value)
 /* ---- reading: elements as paths ----
  * Each document is read by two functions: @open gets the path of an element
  * ("Delete/Object") when it begins, @close its path and text when it ends.
- * They return 0 or fail. */
+ * They return 0 or fail. @knows says which paths below the root the document
+ * may have, because an element that was skipped could be a condition. */
 
 struct reader {
     const char *root;
+    bool (*knows)(const char *path);
     int (*open)(struct reader *r, const char *path);
     int (*close)(struct reader *r, const char *path, const char *text);
     void *out;
     struct err *err;
-    bool is_leaf; /* the element that ends */
 };
 
 static int bad(struct reader *r, const char *what)
@@ -207,7 +208,10 @@ static int take_tag(void *arg, const struct xml_tag *tag, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "the root element must be: %s",
                        r->root);
     }
-    r->is_leaf = tag->is_leaf;
+    if (tag->depth > 0 && !r->knows(tag->path + strlen(r->root) + 1)) {
+        return err_set(err, ERR_BAD_INPUT, "the element %.200s is not allowed",
+                       tag->path);
+    }
     return tag->is_end ? r->close(r, tag->path, tag->text)
                        : r->open(r, tag->path);
 }
@@ -222,9 +226,6 @@ static int parse(struct reader *r, const void *p, size_t len)
 /* An element that must hold just text, and once. Takes it to *@out. */
 static int take_text(struct reader *r, const char *text, char **out)
 {
-    if (!r->is_leaf) {
-        return bad(r, "an element appears where text was expected");
-    }
     if (*out != NULL) {
         return bad(r, "an element appears twice");
     }
@@ -271,6 +272,14 @@ static int take_etag(struct reader *r, const char *text, char **out)
 }
 
 /* ---- <Delete> ---- */
+
+static bool delete_knows(const char *path)
+{
+    return names_have(
+        STRINGS("Quiet", "Object", "Object/Key", "Object/ETag",
+                "Object/VersionId", "Object/Size", "Object/LastModifiedTime"),
+        path);
+}
 
 static int delete_open(struct reader *r, const char *path)
 {
@@ -342,6 +351,7 @@ int xml_read_delete(const void *p, size_t len, struct xml_delete *out,
     struct xml_delete d = {0};
     struct reader r = {.err = err,
                        .root = "Delete",
+                       .knows = delete_knows,
                        .open = delete_open,
                        .close = delete_close,
                        .out = &d};
@@ -372,6 +382,24 @@ void xml_delete_free(struct xml_delete *d)
 }
 
 /* ---- <CompleteMultipartUpload> ---- */
+
+static bool is_checksum(const char *name, enum digest_kind *kind)
+{
+    return text_starts(name, "Checksum") &&
+           digest_kind_parse(name + strlen("Checksum"), kind);
+}
+
+/* Some clients send back all that ListParts has told them of a part. */
+static bool complete_knows(const char *path)
+{
+    enum digest_kind kind;
+
+    return names_have(STRINGS("Part", "Part/PartNumber", "Part/ETag",
+                              "Part/Size", "Part/LastModified"),
+                      path) ||
+           (text_starts(path, "Part/") &&
+            is_checksum(path + strlen("Part/"), &kind));
+}
 
 static int complete_open(struct reader *r, const char *path)
 {
@@ -409,7 +437,7 @@ static int complete_number(struct reader *r, const char *text, uint32_t *number)
     return rc;
 }
 
-/* ChecksumCRC32 and its like; what is not known is skipped. */
+/* Takes the element @name if it is ChecksumCRC32 or its like. */
 static int complete_check(struct reader *r, const char *name, const char *text,
                           char **check)
 {
@@ -417,7 +445,7 @@ static int complete_check(struct reader *r, const char *name, const char *text,
     char *word = NULL;
     int rc;
 
-    if (!text_starts(name, "Checksum") || !digest_kind_parse(name + 8, &kind)) {
+    if (!is_checksum(name, &kind)) {
         return 0;
     }
     rc = *check != NULL ? bad(r, "a Part has two checksums")
@@ -442,9 +470,6 @@ static int complete_close(struct reader *r, const char *path, const char *text)
         return 0;
     }
     name = path + sizeof part - 1;
-    if (name[0] != '\0' && name[0] != '/') {
-        return 0; /* an element whose name only begins like ours */
-    }
     last = &c->parts[c->count - 1];
     if (name[0] == '\0') {
         return last->number != 0 && last->etag != NULL
@@ -470,6 +495,7 @@ int xml_read_complete(const void *p, size_t len, struct xml_complete *out,
     struct xml_complete c = {0};
     struct reader r = {.err = err,
                        .root = "CompleteMultipartUpload",
+                       .knows = complete_knows,
                        .open = complete_open,
                        .close = complete_close,
                        .out = &c};

@@ -14,6 +14,7 @@
 #include "gateway/http/s3_router.h"
 #include "gateway/s3/forms/s3_form.h"
 #include "gateway/s3/forms/s3_form_policy.h"
+#include "gateway/s3/s3_inputs.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_tags.h"
 #include "store/documents/s3_xml.h"
@@ -186,8 +187,6 @@ static bool is_header(const char *name)
                                           "x-amz-credential",
                                           "x-amz-date",
                                           "x-amz-signature",
-                                          "x-amz-acl",
-                                          "x-amz-tagging",
                                           "x-amz-security-token",
                                           NULL};
 
@@ -247,6 +246,13 @@ static bool set_headers(struct request *r, const struct s3_form *f)
     const char *acl = s3_form_value(f, "acl");
     const char *tagging = s3_form_value(f, "tagging");
 
+    if ((acl != nullptr && s3_form_value(f, "x-amz-acl") != nullptr) ||
+        (tagging != nullptr && s3_form_value(f, "x-amz-tagging") != nullptr)) {
+        return reply_refuse(
+            r, S3_InvalidArgument,
+            "give the fields acl and tagging either with x-amz- "
+            "or without, and not in both ways");
+    }
     drop_headers(r);
     for (size_t i = 0; i < count; i++) {
         if (is_header(fields[i].name) &&
@@ -269,7 +275,8 @@ bool s3_post_fields(struct request *r, struct s3_form *f,
     }
     /* Who may put is judged by the key and the headers that the fields are. */
     return check_bytes(r, f) && check_once(r, f) && set_key(r, f) &&
-           judge_policy(r, f, limits) && set_headers(r, f) && s3_authorize(r);
+           judge_policy(r, f, limits) && set_headers(r, f) && s3_authorize(r) &&
+           s3_inputs_validate(r);
 }
 
 /* ---- the reply ---- */

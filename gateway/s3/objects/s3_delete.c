@@ -71,14 +71,6 @@ void s3_delete_object(struct request *r)
         request_done(r);
         return;
     }
-    if (request_header(r, "if-none-match") != NULL ||
-        request_header(r, "x-amz-if-match-size") != NULL ||
-        request_header(r, "x-amz-if-match-last-modified-time") != NULL) {
-        reply_error(r, S3_NotImplemented,
-                    "the only condition that DeleteObject accepts is If-Match");
-        request_done(r);
-        return;
-    }
     if (!s3_put_conditions(r, &condition)) {
         request_done(r);
         return;

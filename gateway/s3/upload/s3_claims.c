@@ -238,7 +238,7 @@ void s3_claims_update_each(const struct s3_claimed claimed[], size_t count)
     md5_update_each(md5, hashed);
 }
 
-/* The checksum, as it was given in a header or came behind the body. */
+/* The checksum, as it was given in a header, behind the body, or in both. */
 static int judge_checksum(const struct s3_claims *c, const struct request *r,
                           const struct aws_chunked *body, const char *is,
                           enum s3_error *error, struct err *err)
@@ -251,7 +251,8 @@ static int judge_checksum(const struct s3_claims *c, const struct request *r,
         *error = S3_InvalidRequest;
         return err_set(err, ERR_BAD_INPUT, "the trailer %s is missing", header);
     }
-    if (want[0] != '\0' && strcmp(want, is) != 0) {
+    if ((want[0] != '\0' && strcmp(want, is) != 0) ||
+        (c->given[0] != '\0' && strcmp(c->given, is) != 0)) {
         *error = dialect_error(r, S3_BadDigest, S3_XAmzContentChecksumMismatch);
         return err_set(err, ERR_MISMATCH,
                        "The %s you specified did not match the calculated "

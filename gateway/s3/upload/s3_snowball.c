@@ -19,7 +19,6 @@
 #include "gateway/http/same_bucket.h"
 #include "gateway/s3/access_line.h"
 #include "gateway/s3/kept_headers.h"
-#include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/sealed/envelope.h"
@@ -449,25 +448,12 @@ static int take_all(struct snowball *s, bool *replied, struct err *err)
 static bool read_asked(struct snowball *s)
 {
     struct request *r = s->r;
-    struct meta_condition condition = {0};
     const char *prefix = OPTION(r, "prefix");
-    bool conditional;
 
     s->prefix = prefix != NULL ? prefix : "";
     s->prefix += *s->prefix == '/' ? 1 : 0;
     s->ignore_dirs = is_on(OPTION(r, "ignore-dirs"));
     s->ignore_errors = is_on(OPTION(r, "ignore-errors"));
-    if (!s3_put_conditions(r, &condition)) {
-        return false;
-    }
-    conditional = condition.if_match != NULL || condition.if_none_match != NULL;
-    s3_put_conditions_free(&condition);
-    if (conditional) {
-        return reply_refuse(
-            r, S3_NotImplemented,
-            "snowball-auto-extract cannot be used in conditional "
-            "requests");
-    }
     return kept_headers_from(r, &s->acl) && s3_more_from(r, &s->more);
 }
 

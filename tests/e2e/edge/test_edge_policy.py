@@ -57,7 +57,9 @@ def test_sizes_and_times_are_stored_in_the_form_that_every_agent_reads(device, s
 
 
 def test_the_agent_takes_empty_optional_headers_for_absent(device):
-    assert device.ask("PUT", f"/sensors/{device.key('a')}", b"x", {"x-amz-acl": "", "If-Match": ""})[0] == 200
+    assert device.ask("PUT", f"/sensors/{device.key('a')}", b"x", {"x-amz-acl": "", "If-None-Match": ""})[0] == 200
+    status, *answer = device.ask("PUT", f"/sensors/{device.key('a')}", b"y", {"If-Match": ""})
+    assert status == 501 and "does not support If-Match" in str(answer)
 
 
 # ---- how it travels ----

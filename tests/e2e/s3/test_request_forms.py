@@ -9,7 +9,7 @@ from rig.access.people import arn, document, statement
 from rig.s3.s3http import b64
 
 UNTIL = "x-amz-object-lock-retain-until-date"
-EMPTY = dict.fromkeys(["range", "if-match", "if-none-match", "if-modified-since", "if-unmodified-since", UNTIL, *(
+EMPTY = dict.fromkeys(["range", "if-none-match", "if-modified-since", "if-unmodified-since", UNTIL, *(
     "x-amz-" + name for name in """
     acl grant-read tagging storage-class website-redirect-location security-token expected-bucket-owner
     server-side-encryption server-side-encryption-aws-kms-key-id server-side-encryption-customer-algorithm

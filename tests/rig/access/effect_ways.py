@@ -403,11 +403,11 @@ def put_replica(s, name):
     return way
 
 
-@ways(*each_wish("form, stray source"))
+@ways(*each_wish("form"))
 def form(s, name):
     way = upload(s, name, "POST", CREATES)
     _, bucket, key = way.path.split("/", 2)
-    way.form = {"key": key, "x-amz-copy-source": "a/b", **way.headers}
+    way.form = {"key": key, **way.headers}
     if "x-amz-acl" in way.form:
         way.form["acl"] = way.form.pop("x-amz-acl")
     if way.form.pop("x-amz-tagging", None):

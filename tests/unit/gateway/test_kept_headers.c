@@ -218,18 +218,7 @@ static void all_that_is_kept_has_a_bound(void **state)
 
 static void what_is_not_there_is_refused(void **state)
 {
-    static const char *const rows[][2] = {
-        {"x-amz-server-side-encryption-other", "AES256"},
-        {"X-Amz-Server-Side-Encryption-Other", "aws:kms"},
-        {"x-amz-write-offset-bytes", "5"},
-        {"x-amz-object-lock-event-hold", "ON"},
-        {"x-amz-object-lock-event-hold-duration-days", "5"},
-    };
-
     (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        refuse(ask(rows[i][0], rows[i][1], NULL), S3_NotImplemented);
-    }
     refuse(ask("x-amz-storage-class", "GLACIER", NULL), S3_InvalidStorageClass);
     refuse(ask("x-amz-storage-class", "standard", NULL),
            S3_InvalidStorageClass);

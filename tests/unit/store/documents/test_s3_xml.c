@@ -256,31 +256,24 @@ static void bounds_hold_to_the_last(void **state)
                      ERR_BAD_INPUT);
 }
 
-static void nesting_is_bounded_and_unknown_elements_are_skipped(void **state)
+static void an_unknown_element_is_refused_by_its_name(void **state)
 {
-    struct xml_delete d;
-    struct buf b = {0};
+    static const char *const rows[][2] = {
+        {"<Delete><Object><Key>k</Key><Etag>a</Etag></Object></Delete>",
+         "Delete/Object/Etag"},
+        {"<Delete><Object><Key>k</Key></Object><VersionId/></Delete>",
+         "Delete/VersionId"},
+        {"<Delete><Object><Key>k<b/></Key></Object></Delete>",
+         "Delete/Object/Key/b"},
+    };
 
     (void)state;
-    for (int depth = XML_WALK_DEPTH_MAX - 1; depth <= XML_WALK_DEPTH_MAX;
-         depth++) {
-        xml_open(&b, "Delete");
-        for (int i = 0; i < depth; i++) {
-            xml_open(&b, "Key");
-        }
-        for (int i = 0; i < depth; i++) {
-            xml_close(&b, "Key");
-        }
-        buf_str(&b, "<Object><New>x</New><Key>k</Key></Object></Delete>");
-        if (depth < XML_WALK_DEPTH_MAX) {
-            assert_int_equal(read_delete((char *)b.data, &d, NULL), 0);
-            assert_int_equal(d.count, 1);
-            xml_delete_free(&d);
-        } else {
-            assert_int_equal(read_delete((char *)b.data, &d, NULL),
-                             ERR_BAD_INPUT);
-        }
-        buf_free(&b);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct xml_delete d;
+        struct err err = {{0}};
+
+        assert_int_equal(read_delete(rows[i][0], &d, &err), ERR_BAD_INPUT);
+        assert_non_null(strstr(err.text, rows[i][1]));
     }
 }
 
@@ -297,9 +290,9 @@ static const char complete[] =
     "<CompleteMultipartUpload " NS
     "><Part><PartNumber>7</PartNumber>"
     "<ETag>\"aa\"</ETag><ChecksumCRC32C>AAAAAA==</ChecksumCRC32C></Part>"
-    "<Part><ETag> bb </ETag><ChecksumXXHASH>1</ChecksumXXHASH>"
+    "<Part><ETag> bb </ETag><Size>1</Size><LastModified/>"
     "<PartNumber> 10000 </PartNumber></Part>"
-    "<Party>unknown</Party></CompleteMultipartUpload>";
+    "</CompleteMultipartUpload>";
 
 static void a_completion_is_read_in_the_order_sent(void **state)
 {
@@ -341,6 +334,9 @@ static void bad_completions_are_refused(void **state)
              "<ChecksumSHA1>x</ChecksumSHA1><ChecksumCRC32>y"
              "</ChecksumCRC32>"),
         PART("<PartNumber>1</PartNumber><ETag><b>a</b></ETag>"),
+        PART("<PartNumber>1</PartNumber><ETag>a</ETag><ChecksumNew/>"),
+        PART("<PartNumber>1</PartNumber><ETag>a</ETag></Part><part/><Part>"
+             "<PartNumber>3</PartNumber><ETag>c</ETag>"),
     };
 
     (void)state;
@@ -356,7 +352,7 @@ static void bad_completions_are_refused(void **state)
         read_complete(
             "<CompleteMultipartUpload><Party/></CompleteMultipartUpload>",
             &(struct xml_complete){0}, nullptr),
-        ERR_BAD_PART);
+        ERR_BAD_INPUT);
     assert_int_equal(read_complete("<CompleteMultipartUpload/>",
                                    &(struct xml_complete){0}, nullptr),
                      ERR_BAD_PART);
@@ -411,7 +407,7 @@ int main(void)
         cmocka_unit_test(conditions_that_we_lack_are_refused_by_name),
         cmocka_unit_test(document_types_and_entity_bombs_are_refused),
         cmocka_unit_test(bounds_hold_to_the_last),
-        cmocka_unit_test(nesting_is_bounded_and_unknown_elements_are_skipped),
+        cmocka_unit_test(an_unknown_element_is_refused_by_its_name),
         cmocka_unit_test(a_completion_is_read_in_the_order_sent),
         cmocka_unit_test(bad_completions_are_refused),
         cmocka_unit_test(a_cut_document_is_refused_at_each_byte),
