@@ -32,6 +32,7 @@
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/sealed/envelope.h"
 #include "gateway/s3/sealed/hidden_part.h"
+#include "gateway/s3/upload/s3_date.h"
 #include "gateway/s3/upload/s3_upload.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/classes/meta_away.h"
@@ -652,6 +653,10 @@ static bool rewrite_or_retry(struct object_copy *c)
         return false;
     }
     rc = s3_move_bytes(&m, &err);
+    if (rc == 0 && !s3_date_settle(r)) {
+        s3_move_close(&m, false);
+        return false;
+    }
     if (rc == 0 && is_in_place(c) && is_outdated(c)) {
         rc = ERR_PRECONDITION;
         replaced = true;

@@ -46,6 +46,7 @@
 #include "gateway/s3/sealed/s3_reseal.h"
 #include "gateway/s3/upload/free_key.h"
 #include "gateway/s3/upload/s3_compose.h"
+#include "gateway/s3/upload/s3_date.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/usage/meta_limit.h"
@@ -782,7 +783,8 @@ void s3_complete_upload(struct request *r)
                                    &condition);
         told_check(&c);
         if (merge(&c) && end_check(&c) && judge_claims(&c) &&
-            reveal_parts(&c) && !propose_opened(&c, &condition)) {
+            reveal_parts(&c) && s3_date_settle(r) &&
+            !propose_opened(&c, &condition)) {
             propose_object(&c, &condition);
         }
     }

@@ -22,6 +22,7 @@
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/sealed/edge_open.h"
 #include "gateway/s3/sealed/s3_reseal.h"
+#include "gateway/s3/upload/s3_date.h"
 #include "gateway/s3/upload/s3_snowball.h"
 #include "gateway/s3/upload/s3_upload.h"
 #include "meta/tables/objects/command_object.h"
@@ -153,7 +154,7 @@ static bool encode_command(struct request *r, struct put *p)
 
 static bool prepare_command(struct request *r, struct put *p)
 {
-    if (!read_headers(r, p) || !admit_sender(r, p)) {
+    if (!read_headers(r, p) || !admit_sender(r, p) || !s3_date_settle(r)) {
         return false;
     }
     describe_bytes(r, &p->attrs);
@@ -178,7 +179,7 @@ static void store_object(struct request *r)
 static bool may_block(const struct request *r)
 {
     return s3_grants_block(r) || s3_is_replica(r) || s3_reseal_asked(r) ||
-           device_erasures_must_check(r);
+           device_erasures_must_check(r) || s3_date_is_doubtful(r);
 }
 
 static void run_off_loop(struct request *r, void (*step)(struct request *r))
