@@ -57,7 +57,6 @@
 
 #define SOURCE_VERSION "x-amz-copy-source-version-id"
 #define TRIES 5 /* when the source changes between read and commit */
-#define SSE "x-amz-server-side-encryption"
 #define TYPE "x-amz-checksum-type"
 
 /* ---- the source ---- */
@@ -397,18 +396,23 @@ static bool is_in_place(const struct object_copy *c)
            strcmp(c->source.key, c->request->key) == 0;
 }
 
-static bool judge_self(const struct object_copy *c)
+/* A copy onto itself must ask for something, unless its bucket does: the
+ * default encryption applies to it as to any new object. */
+static bool validate_self(const struct object_copy *c)
 {
     struct request *r = c->request;
-    static const char *const changing[] = {SSE, SSE "-customer-key",
-                                           "x-amz-storage-class",
-                                           "x-amz-website-redirect-location"};
-    bool changes = c->replace;
+    struct sse_how how = {};
 
-    for (size_t i = 0; i < sizeof changing / sizeof changing[0]; i++) {
-        changes = changes || request_header(r, changing[i]) != NULL;
+    if (!is_in_place(c) || c->replace ||
+        request_header(r, "x-amz-storage-class") != nullptr ||
+        request_header(r, "x-amz-website-redirect-location") != nullptr) {
+        return true;
     }
-    if (!changes && is_in_place(c)) {
+    bool is_valid = s3_sse_asked(r, &how);
+    bool encrypts = how.kind != SSE_NONE;
+
+    mem_wipe(&how, sizeof how);
+    if (is_valid && !encrypts) {
         return reply_refuse(
             r, S3_InvalidRequest,
             "This copy request is illegal because it is trying to copy "
@@ -416,7 +420,7 @@ static bool judge_self(const struct object_copy *c)
             "metadata, storage class, website redirect location or "
             "encryption attributes.");
     }
-    return true;
+    return is_valid;
 }
 
 /* The attrs of the copy; with @value that checksum, else the source's. */
@@ -712,7 +716,7 @@ void s3_copy_object(struct request *r)
         parse_directive(r, "x-amz-tagging-directive", "tagging",
                         &replace_tags) &&
         s3_put_conditions(r, &c.condition) && kept_headers_from(r, &c.given) &&
-        s3_more_from(r, &c.more) && judge_self(&c) &&
+        s3_more_from(r, &c.more) && validate_self(&c) &&
         read_source(r, &c.source)) {
         c.more.more.version = c.source.which;
         if (!replace_tags) {

@@ -174,3 +174,13 @@ def test_the_fields_of_a_form_are_obeyed_or_refused(s3, bucket, raw):
     assert reply.status == 501 and b"x-amz-write-offset-bytes" in reply.body
     assert post_form(raw, bucket, {**form, "x-amz-write-offset-bytes": ""}, b"x").status == 204
     assert s3.get_object_tagging(Bucket=bucket, Key="k")["TagSet"] == [{"Key": "colour", "Value": "blue"}]
+
+
+def test_a_copy_in_place_applies_the_default_encryption(raw, s3, bucket):
+    itself = {"x-amz-copy-source": f"{bucket}/k"}
+    raw.put(bucket, "k", b"plain")
+    assert b"copy an object to itself" in raw.put(bucket, "k", headers=itself).body
+    assert send(raw, bucket, "PutBucketEncryption", body=DOCUMENTS["PutBucketEncryption"].encode()).status == 200
+    assert raw.put(bucket, "k", headers=itself).status == 200
+    got = raw.get(bucket, "k")
+    assert (got.body, got.headers["x-amz-server-side-encryption"]) == (b"plain", "AES256")
