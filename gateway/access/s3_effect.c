@@ -261,24 +261,26 @@ static void add_carried(struct buf *v, const struct request *r)
     }
     s3_values_add(v, KEY_HOLD,
                   request_header(r, "x-amz-object-lock-legal-hold"));
+    s3_values_add(v, KEY_CLASS, request_header(r, "x-amz-storage-class"));
+    s3_values_add(v, KEY_REDIRECT,
+                  request_header(r, "x-amz-website-redirect-location"));
 }
 
 /* The same for the request's own object. */
 static void add_headed(struct buf *v, const struct request *r)
 {
     add_carried(v, r);
-    s3_values_add(v, KEY_CLASS, request_header(r, "x-amz-storage-class"));
-    s3_values_add(v, KEY_REDIRECT,
-                  request_header(r, "x-amz-website-redirect-location"));
     if (takes(r, "x-amz-metadata-directive")) {
         add_headers(v, r, KEY_METADATA);
     }
 }
 
-void s3_values_member(struct buf *v, const struct request *r)
+void s3_values_member(struct buf *v, const struct request *r,
+                      const struct buf *attrs)
 {
     s3_values_add(v, KEY_CREATES, "true");
     add_carried(v, r);
+    s3_attrs_each(attrs->data, attrs->len, add_metadata, v);
     add_asked_encryption(v, r);
 }
 

@@ -51,7 +51,8 @@ void s3_values_acl(struct buf *values, const struct acl *acl);
 /* The x-amz- headers of @r that have no key of their own. */
 void s3_values_other_headers(struct buf *values, const struct request *r);
 /* A file of the archive that @r uploads. */
-void s3_values_member(struct buf *values, const struct request *r);
+void s3_values_member(struct buf *values, const struct request *r,
+                      const struct buf *attrs);
 /* An object that a device delivers in a batch, with these @attrs. */
 void s3_values_delivery(struct buf *values, const struct request *r,
                         const struct buf *attrs);

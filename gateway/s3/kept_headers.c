@@ -224,6 +224,68 @@ bool kept_headers_from(struct request *r, struct buf *out)
     return true;
 }
 
+/* ---- from an archive ---- */
+
+static bool count_user_bytes(void *sum, const char *name, const char *value)
+{
+    if (text_starts(name, META_PREFIX)) {
+        *(size_t *)sum += strlen(name) - META_PREFIX_LEN + strlen(value);
+    }
+    return true;
+}
+
+static bool is_kept(const char *name)
+{
+    for (size_t i = 0; i < KEPT; i++) {
+        if (strcmp(name, kept[i].name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* @name is in lower case. */
+static int add_header(struct buf *attrs, const char *name, const char *value,
+                      struct err *err)
+{
+    const char *why = request_header_bad(name, value);
+    size_t user_bytes = 0;
+
+    if (why != nullptr) {
+        return err_set(err, ERR_BAD_INPUT, "%s", why);
+    }
+    if (s3_attrs_has(attrs->data, attrs->len, name, nullptr)) {
+        return err_set(err, ERR_BAD_INPUT, "%.64s is given twice", name);
+    }
+    if (text_starts(name, META_PREFIX) &&
+        !text_starts(name, META_PREFIX METADATA_OWN)) {
+        s3_attrs_add(attrs, name, value);
+    } else if (text_starts(name, "x-amz-") && value[0] != '\0') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%.64s cannot be given for one file of an archive", name);
+    } else if (is_kept(name)) {
+        keep(attrs, name, value);
+    }
+    s3_attrs_each(attrs->data, attrs->len, count_user_bytes, &user_bytes);
+    if (user_bytes > S3_USER_METADATA_MAX ||
+        attrs->len > META_ATTRS_MAX - CHECKSUM_ROOM) {
+        return err_set(err, ERR_BAD_INPUT, "its metadata is too large");
+    }
+    return 0;
+}
+
+int kept_headers_add(struct buf *attrs, const char *name, const char *value,
+                     struct err *err)
+{
+    char *lower = mem_strdup(name);
+
+    text_lower(lower);
+    int rc = add_header(attrs, lower, value, err);
+
+    free(lower);
+    return rc;
+}
+
 /* ---- to a reply ---- */
 
 struct back {

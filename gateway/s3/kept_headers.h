@@ -10,6 +10,7 @@
 #include <stddef.h>
 
 struct buf;
+struct err;
 struct request;
 
 #define S3_USER_METADATA_MAX 2048
@@ -17,6 +18,12 @@ struct request;
 /* Append the attrs of @r's headers to @out; false: a reply was made
  * (MetadataTooLarge, InvalidArgument, InvalidStorageClass). */
 bool kept_headers_from(struct request *r, struct buf *out);
+
+/* Appends a header of one file of an archive to that file's @attrs. Returns
+ * ERR_BAD_INPUT if it is invalid, or is one of S3's that only the whole request
+ * can have. Like a request's unknown headers, others are left out. */
+[[nodiscard]] int kept_headers_add(struct buf *attrs, const char *name,
+                                   const char *value, struct err *err);
 
 /* Reply headers for GET and HEAD: all attrs; checksums only when
  * @with_checksum. */

@@ -33,6 +33,7 @@
 #include "store/store.h"
 
 #define WINDOW ((size_t)1 << 20)
+static_assert(TAR_HEADERS_MAX <= WINDOW, "it holds the headers of a member");
 #define ROUND_MEMBERS 200 /* named at a time */
 #define ROUND_WAIT_MS 60000
 
@@ -50,7 +51,9 @@ struct snowball {
     const uint8_t *key;     /* of the tar; NULL: not sealed */
     const char *prefix;     /* "" for none */
     bool ignore_dirs, ignore_errors;
-    struct buf acl; /* attrs of the request's ACL headers */
+    struct buf asked;  /* attrs of the request's headers */
+    struct buf member; /* attrs of the present member, but for its bytes */
+    struct tar_reader *reader;
     struct s3_more more;
     uint8_t *window; /* bytes of the tar, from window_at on */
     uint64_t window_at;
@@ -232,14 +235,31 @@ static int end_round(struct snowball *s, struct err *err)
 
 /* ---- members ---- */
 
-static void put_attrs(const struct snowball *s, const struct sse *sse,
-                      struct buf *attrs)
+/* MinIO's clients give a file its headers in pax records. */
+static int take_record(void *attrs, const char *name, const char *value,
+                       struct err *err)
 {
-    s3_attrs_begin(attrs);
-    s3_attrs_copy_acl(s->acl.data, s->acl.len, attrs);
-    if (sse != NULL) {
-        sse_attrs(sse, attrs);
+    static constexpr char header[] = "minio.metadata.";
+
+    if (strcmp(name, "minio.versionId") == 0 && value[0] != '\0') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "minio.versionId: a file cannot choose its version id");
     }
+    return text_starts(name, header)
+               ? kept_headers_add(attrs, name + strlen(header), value, err)
+               : 0;
+}
+
+static int describe_member(struct snowball *s, const struct tar_member *m,
+                           struct err *err)
+{
+    buf_clear(&s->member);
+    s3_attrs_begin(&s->member);
+    s3_attrs_copy_acl(s->asked.data, s->asked.len, &s->member);
+    s3_attrs_copy_own(s->asked.data, s->asked.len, &s->member);
+    return err_wrap(err,
+                    tar_reader_records(s->reader, take_record, &s->member, err),
+                    "%.200s", m->path);
 }
 
 /* Bytes that are in the window are not read again. */
@@ -310,7 +330,10 @@ static int prepare(struct snowball *s, const struct tar_member *m,
     if (*replied) {
         return ERR_PRECONDITION;
     }
-    put_attrs(s, item->move.sse, &attrs);
+    buf_append(&attrs, s->member.data, s->member.len);
+    if (item->move.sse != nullptr) {
+        sse_attrs(item->move.sse, &attrs);
+    }
     rc = put_envelope(s, m, item->key, &attrs, err);
     if (rc == 0) {
         rc = move(s, m, item, err);
@@ -326,7 +349,7 @@ static int prepare(struct snowball *s, const struct tar_member *m,
             .key = bytes_of(item->key),
             .content = command_content(&item->move.content),
             .etag = bytes_of(item->move.etag), .attrs = bytes_of_buf(&attrs),
-            .time_ms = r->date_ms);
+            .time_ms = store_date_ms(r->store));
     s3_more_add(r, &s->more);
     version_order_add_option(&r->command);
     item->command = r->command;
@@ -335,13 +358,13 @@ static int prepare(struct snowball *s, const struct tar_member *m,
     return 0;
 }
 
-static bool may_put(struct request *r, const char *key)
+static bool may_put(struct request *r, const char *key, const struct buf *attrs)
 {
     struct buf values = {0};
     const struct s3_effect e = {"s3:PutObject", r->bucket, key, &values};
     bool good;
 
-    s3_values_member(&values, r);
+    s3_values_member(&values, r, attrs);
     good = s3_may_put(r, &e, s3_grants_asked(r));
     buf_free(&values);
     return good;
@@ -370,7 +393,7 @@ static int judge(struct snowball *s, const struct tar_member *m, char **out,
         free(name);
         return err_set(err, ERR_BAD_INPUT, "%.200s: %s", m->path, why);
     }
-    good = may_put(s->r, name);
+    good = may_put(s->r, name, &s->member);
     audit_key(s->r, "PutObject", s->r->bucket, name, 0, !good);
     if (!good) {
         log_member(s->r, name, ERR_DENIED);
@@ -396,7 +419,10 @@ static int take_member(struct snowball *s, const struct tar_member *m,
     if (m->type == TAR_FOLDER && (s->ignore_dirs || is_top(m->path))) {
         return 0;
     }
-    rc = judge(s, m, &item->key, err);
+    rc = describe_member(s, m, err);
+    if (rc == 0) {
+        rc = judge(s, m, &item->key, err);
+    }
     if (rc == 0) {
         rc = prepare(s, m, item, replied, err);
         if (rc != 0 && !*replied) {
@@ -417,14 +443,14 @@ static int take_member(struct snowball *s, const struct tar_member *m,
 
 static int take_all(struct snowball *s, bool *replied, struct err *err)
 {
-    struct tar_reader *reader = tar_reader_new(fetch, s, s->tar.size_bytes);
     struct tar_member *m = mem_alloc(sizeof *m);
     struct err last = {{0}};
     bool more = true;
     int rc = 0, end;
 
+    s->reader = tar_reader_new(fetch, s, s->tar.size_bytes);
     while (rc == 0 && more) {
-        rc = tar_reader_next(reader, m, &more, err);
+        rc = tar_reader_next(s->reader, m, &more, err);
         if (rc == 0 && more && s->members++ == S3_SNOWBALL_MEMBERS_MAX) {
             rc = err_set(err, ERR_LIMIT, "the tar has more than %d members",
                          S3_SNOWBALL_MEMBERS_MAX);
@@ -432,7 +458,7 @@ static int take_all(struct snowball *s, bool *replied, struct err *err)
             rc = take_member(s, m, replied, err);
         }
     }
-    tar_reader_free(reader);
+    tar_reader_free(s->reader);
     free(m);
     end = end_round(s, &last); /* those before the bad one stay */
     if (rc == 0 && end != 0) {
@@ -454,7 +480,7 @@ static bool read_asked(struct snowball *s)
     s->prefix += *s->prefix == '/' ? 1 : 0;
     s->ignore_dirs = is_on(OPTION(r, "ignore-dirs"));
     s->ignore_errors = is_on(OPTION(r, "ignore-errors"));
-    return kept_headers_from(r, &s->acl) && s3_more_from(r, &s->more);
+    return kept_headers_from(r, &s->asked) && s3_more_from(r, &s->more);
 }
 
 static void reply_failed(struct request *r, int rc, const struct err *err)
@@ -509,7 +535,8 @@ void s3_snowball_extract(struct request *r)
         extract(&s);
         s3_more_free(&s.more);
     }
-    buf_free(&s.acl);
+    buf_free(&s.asked);
+    buf_free(&s.member);
     s3_upload_close(r->upload, false); /* the tar itself is not kept */
     request_done(r);
 }

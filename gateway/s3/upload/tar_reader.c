@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "fleet/tar.h"
 
 struct tar_reader {
@@ -18,6 +19,7 @@ struct tar_reader {
     uint64_t size;
     uint64_t at;        /* what libarchive gets next */
     uint64_t member_at; /* where the headers of the present member begin */
+    uint64_t headers_at, headers_end; /* of the member that was read last */
     bool is_open;
     int code; /* of a read that failed */
     struct err why;
@@ -159,6 +161,8 @@ static int take_member(struct tar_reader *r, struct archive_entry *entry,
     out->size = type == TAR_FILE ? size : 0;
     out->offset = offset;
     out->mtime_s = mtime_s > 0 ? (uint64_t)mtime_s : 0;
+    r->headers_at = r->member_at;
+    r->headers_end = offset;
     r->member_at = position(r);
     return 0;
 }
@@ -190,4 +194,74 @@ int tar_reader_next(struct tar_reader *r, struct tar_member *out, bool *more,
     }
     *more = true;
     return take_member(r, entry, out, err);
+}
+
+/* ---- pax records, of which libarchive shows only those that it knows ---- */
+
+constexpr size_t SIZE_AT = 124; /* in a header */
+constexpr size_t SIZE_LEN = 12;
+constexpr size_t TYPE_AT = 156;
+
+/* A record is "LENGTH NAME=VALUE\n", and LENGTH counts all of it. Records with
+ * binary values, such as extended attributes, are left out. */
+static int each_record(const char *p, size_t len, tar_record_fn *fn, void *arg,
+                       struct err *err)
+{
+    while (len > 0 && *p != '\0') {
+        const char *blank = memchr(p, ' ', len);
+        size_t digits = blank != nullptr ? (size_t)(blank - p) : 0;
+        uint64_t size;
+
+        if (digits == 0 || !text_u64_n(p, digits, &size) || size > len ||
+            size < digits + 2) {
+            return err_set(err, ERR_BAD_INPUT, "a pax record is invalid");
+        }
+        size_t text_len = (size_t)size - digits - 2;
+        char *name = mem_strndup(blank + 1, text_len);
+        char *equals = strlen(name) == text_len ? strchr(name, '=') : nullptr;
+        int rc = 0;
+
+        if (equals != nullptr) {
+            *equals = '\0';
+            rc = fn(arg, name, equals + 1, err);
+        }
+        free(name);
+        if (rc != 0) {
+            return rc;
+        }
+        p += size;
+        len -= (size_t)size;
+    }
+    return 0;
+}
+
+int tar_reader_records(struct tar_reader *r, tar_record_fn *fn, void *arg,
+                       struct err *err)
+{
+    CHECK(r->headers_at <= r->headers_end && r->headers_end <= r->size);
+    size_t left = (size_t)(r->headers_end - r->headers_at);
+    const uint8_t *p = nullptr;
+
+    if (left <= TAR_BLOCK || left > TAR_HEADERS_MAX) { /* or a sparse map */
+        return 0;
+    }
+    int rc = r->fetch(r->arg, r->headers_at, left, &p, err);
+
+    /* Each header before the member's own is followed by its data. */
+    while (rc == 0 && left > TAR_BLOCK) {
+        char digits[SIZE_LEN + 1] = "";
+
+        memcpy(digits, p + SIZE_AT, SIZE_LEN);
+        uint64_t size = strtoull(digits, nullptr, 8);
+        if (size > left || padded(size) > left - TAR_BLOCK) {
+            break;
+        }
+        if (p[TYPE_AT] == 'x') {
+            rc = each_record((const char *)p + TAR_BLOCK, (size_t)size, fn, arg,
+                             err);
+        }
+        p += TAR_BLOCK + padded(size);
+        left -= TAR_BLOCK + (size_t)padded(size);
+    }
+    return rc;
 }

@@ -45,6 +45,14 @@ typedef int (*tar_fetch)(void *arg, uint64_t offset, size_t len,
 struct tar_reader *tar_reader_new(tar_fetch fetch, void *arg, uint64_t size);
 void tar_reader_free(struct tar_reader *r);
 
+/* Calls @fn for each pax record of the member that was read last, including
+ * those that tar itself does not know. Returns an error of @fn or of the fetch,
+ * or ERR_BAD_INPUT. */
+typedef int tar_record_fn(void *arg, const char *name, const char *value,
+                          struct err *err);
+[[nodiscard]] int tar_reader_records(struct tar_reader *r, tar_record_fn *fn,
+                                     void *arg, struct err *err);
+
 /* Reads the next member, or sets *@more to false at the end. Returns an error
  * of the callback, ERR_BAD_INPUT with the offset at which the invalid member
  * begins, or ERR_LIMIT if its headers or its path are too long. After the end

@@ -2,7 +2,9 @@
 
 Method: botocore's model lists what S3 has. The tables of gateway/s3/s3_inputs.c are held against it, and
 what they do not call obeyed is sent to a server."""
+import io
 import re
+import tarfile
 from pathlib import Path
 from urllib.parse import parse_qsl
 from xml.etree import ElementTree
@@ -184,3 +186,30 @@ def test_a_copy_in_place_applies_the_default_encryption(raw, s3, bucket):
     assert raw.put(bucket, "k", headers=itself).status == 200
     got = raw.get(bucket, "k")
     assert (got.body, got.headers["x-amz-server-side-encryption"]) == (b"plain", "AES256")
+
+
+def test_the_files_of_an_archive_keep_their_headers(raw, bucket):
+    def upload(records, **headers):
+        data = io.BytesIO()
+        with tarfile.open(fileobj=data, mode="w", format=tarfile.PAX_FORMAT, pax_headers={"comment": "all"}) as tar:
+            for name in "first", "n" * 200, "plain":
+                member = tarfile.TarInfo(name)
+                member.size, member.pax_headers = 2, {} if name == "plain" else records
+                tar.addfile(member, io.BytesIO(b"hi"))
+        return raw.put(bucket, "all.tar", data.getvalue(), {"x-amz-meta-snowball-auto-extract": "true", **headers})
+
+    for name, reason in (("metadata.X-Amz-Object-Lock-Legal-Hold", b"legal-hold cannot be given"),
+                         ("metadata.X-Amz-Meta-Godwit-Device", b"godwit-device cannot be given"),
+                         ("metadata.X-Amz-Meta-" + "n" * 2048, b"too large"), ("versionId", b"version id")):
+        reply = upload({"minio." + name: "ON"})
+        assert reply.status == 400 and reason in reply.body, reply
+    assert b"not implemented for snowball" in upload({}, **{"If-None-Match": "*"}).body
+    assert raw.list_keys(bucket) == []
+
+    records = {"minio.metadata.Content-Type": "text/plain", "minio.metadata.X-Amz-Meta-Owner": "a=b", "minio.metadata.Etag": "1"}
+    assert upload(records, **{"x-amz-storage-class": "STANDARD_IA"}).status == 200
+    described = ["text/plain", "a=b", "STANDARD_IA"]
+    for key, expected in ("first", described), ("n" * 200, described), ("plain", ["binary/octet-stream", None, "STANDARD_IA"]):
+        got = raw.get(bucket, key)
+        assert got.body == b"hi"
+        assert [got.headers.get(name) for name in ("content-type", "x-amz-meta-owner", "x-amz-storage-class")] == expected

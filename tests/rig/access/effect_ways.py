@@ -230,7 +230,7 @@ def read(s, name):
     return on_object(s, name, *READS[name.removesuffix(", version")],
                      fails="retention" in name or "hold" in name,
                      headers={"x-amz-object-attributes": "ETag", "x-amz-acl": "private",
-                              "If-None-Match": '"other"'})
+                              **({} if name.startswith("delete") else {"If-None-Match": '"other"'})})
 
 
 @ways("restore")
@@ -422,7 +422,7 @@ def archive(s, name):
     way, data = upload(s, name, "PUT", CREATES), io.BytesIO()
     with tarfile.open(fileobj=data, mode="w") as tar:
         tar.addfile(tarfile.TarInfo(f"file{s.sequence}"))
-    lost = ("s3:x-amz-meta-", "s3:x-amz-storage", "s3:x-amz-website")
+    lost = "s3:x-amz-meta-"
     way.effects += [e._replace(values={k: v for k, v in e.values.items()
                                        if not k.startswith(lost)}) for e in way.effects]
     way.headers["x-amz-meta-snowball-auto-extract"], way.body = "true", data.getvalue()
