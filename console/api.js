@@ -234,8 +234,7 @@ export async function send(method, path, more = {}) {
   const denied = reply.headers.get("x-godwit-denied-rights");
   if (denied) warn([denied]);
   const warning = reply.headers.get("x-godwit-warning");
-  if (warning && "lifecycle" in (more.query ?? {})) warn([decodeURIComponent(warning)]);
-  else if (warning) {
+  if (warning) {
     say(`The policy was saved, but see ${decodeURIComponent(warning)}.`, "bad", true);
   }
   return reply;

@@ -1,11 +1,7 @@
 #include "gateway/s3/s3_expiry.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/mem.h"
-#include "base/settings/typed.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_lifecycle.h"
@@ -76,38 +72,23 @@ void s3_expiry_reply_upload(struct request *r, uint64_t begun_ms)
     buf_free(&id);
 }
 
-char *s3_expiry_warning(const struct request *r, const struct buf *document)
+bool s3_expiry_validate(struct request *r, const struct buf *document)
 {
-    uint64_t expiry_ms = r->store->options->upload_expiry_ms;
-    const struct s3_lifecycle_rule *rule;
-    struct s3_lifecycle rules = {0};
-    char words[TYPED_WORDS_MAX], *warning = NULL;
+    [[gnu::cleanup(s3_lifecycle_free)]] struct s3_lifecycle rules = {};
+    struct err err = {};
+    enum s3_error e =
+        s3_lifecycle_read(document->data, document->len, &rules, &err);
 
-    s3_lifecycle_read(document->data, document->len, &rules, NULL);
-    rule = upload_end_rule_too_long(&rules, expiry_ms);
-    if (rule != NULL) {
-        warning = mem_printf(
-            "the lifecycle rule \"%s\" gives unfinished uploads more time than "
-            "the "
-            "server's --upload-expiry, which aborts them after %s",
-            rule->id, typed_duration_words(expiry_ms, words));
+    if (e != S3_OK) {
+        return reply_refuse(r, e, "%s", err.text);
     }
-    s3_lifecycle_free(&rules);
-    return warning;
-}
-
-void s3_expiry_warn(struct request *r, const struct buf *document)
-{
-    char *warning = s3_expiry_warning(r, document);
-    struct buf encoded = {0};
-
-    if (warning == NULL) {
-        return;
+    for (size_t i = 0; i < rules.count; i++) {
+        if (rules.rules[i].tags.count > S3_TAGS_OBJECT_MAX) {
+            return reply_refuse(r, S3_InvalidRequest,
+                                "a rule that demands %zu tags selects nothing, "
+                                "because an object has at most %d",
+                                rules.rules[i].tags.count, S3_TAGS_OBJECT_MAX);
+        }
     }
-    log_line(LOG_WARN, "a lifecycle rule cannot take effect", "bucket",
-             r->bucket, "reason", warning, NULL);
-    text_uri_encode(&encoded, warning, strlen(warning), false);
-    reply_header_text(r, "x-godwit-warning", (const char *)encoded.data);
-    buf_free(&encoded);
-    free(warning);
+    return true;
 }

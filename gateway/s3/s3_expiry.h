@@ -21,13 +21,11 @@ void s3_expiry_reply(struct request *r, uint64_t size_bytes,
  * the catalogue, and adds nothing if the key has another object by now. */
 void s3_expiry_reply_stored(struct request *r, const char *etag);
 /* Adds x-amz-abort-date and x-amz-abort-rule-id if a rule ends an upload of
- * r->key. The date is that of --upload-expiry, if that comes first. */
+ * r->key. */
 void s3_expiry_reply_upload(struct request *r, uint64_t begun_ms);
-/* Returns a warning if the lifecycle rules in @document promise uploads more
- * time than they get, or else NULL. The caller frees it. */
-char *s3_expiry_warning(const struct request *r, const struct buf *document);
-/* Logs that warning about rules which the request has stored, and adds it to
- * the reply as x-godwit-warning. */
-void s3_expiry_warn(struct request *r, const struct buf *document);
+/* Refuses new lifecycle rules of which one can select no object. Returns false
+ * if an error reply was sent. */
+[[nodiscard]] bool s3_expiry_validate(struct request *r,
+                                      const struct buf *document);
 
 #endif

@@ -32,6 +32,7 @@ struct janitor {
     struct garbage garbage;
     uint64_t garbage_at_ms, uploads_at_ms;
     uint64_t buckets_at_ms;
+    size_t ruled_uploads; /* old ones that it has left to lifecycle rules */
     struct metric *uploads_aborted;
 };
 
@@ -86,13 +87,21 @@ static void abort_old_uploads(struct janitor *j)
         return;
     }
     rc = meta_uploads_older(store->meta, now - store->options->upload_expiry_ms,
-                            BATCH, &uploads, &count, &err);
+                            j->ruled_uploads + BATCH, &uploads, &count, &err);
     if (rc != 0) {
         complain("could not list the abandoned uploads", rc, &err);
         return;
     }
+    j->ruled_uploads = 0;
     for (size_t i = 0; i < count; i++) {
-        abort_upload(j, &uploads[i], now);
+        bool is_ruled = true; /* unless it is known not to be */
+
+        rc = upload_end_is_ruled(store, &uploads[i], &is_ruled, &err);
+        complain("could not read the lifecycle rules for an upload", rc, &err);
+        j->ruled_uploads += is_ruled;
+        if (!is_ruled) {
+            abort_upload(j, &uploads[i], now);
+        }
         meta_upload_free(&uploads[i]);
     }
     free(uploads);

@@ -314,7 +314,7 @@ static void see_partitions(struct bucket_survey *b)
     store_policy_free(policy);
 }
 
-/* What --upload-expiry ends first is left to the job janitor. */
+/* An upload that no rule selects is left to the job janitor. */
 static int see_aborts(struct bucket_survey *b, struct err *err)
 {
     struct survey *s = b->survey;
@@ -326,11 +326,11 @@ static int see_aborts(struct bucket_survey *b, struct err *err)
 
     for (size_t n = 0; n < SAMPLE_UPLOADS && (e = meta_cursor_next(&c)) != NULL;
          n++) {
-        uint64_t at_ms =
-            upload_end_of(&b->rules, expiry_ms, e->name, e->modified_ms).at_ms;
+        const struct upload_end end =
+            upload_end_of(&b->rules, expiry_ms, e->name, e->modified_ms);
 
-        if (at_ms < e->modified_ms + expiry_ms) {
-            note(s, DUE_LIFECYCLE, wait, b->bucket.name, at_ms);
+        if (end.rule != nullptr) {
+            note(s, DUE_LIFECYCLE, wait, b->bucket.name, end.at_ms);
         }
     }
     meta_cursor_skip_rest(&c);
@@ -450,10 +450,14 @@ static int see_uploads(struct survey *s, struct err *err)
 
     for (size_t i = 0; i < count; i++) {
         const struct meta_upload *u = &list[i];
+        bool is_ruled = true;
 
-        note(s, DUE_JANITOR, s->may_delete ? DUE_WAITS_NOT : DUE_WAITS_PAUSE,
-             u->bucket,
-             upload_end_of(NULL, expiry_ms, u->key, u->created_ms).at_ms);
+        note_error(s, upload_end_is_ruled(s->store, u, &is_ruled, err), err);
+        if (!is_ruled) {
+            note(s, DUE_JANITOR,
+                 s->may_delete ? DUE_WAITS_NOT : DUE_WAITS_PAUSE, u->bucket,
+                 upload_end_of(NULL, expiry_ms, u->key, u->created_ms).at_ms);
+        }
         meta_upload_free(&list[i]);
     }
     free(list);

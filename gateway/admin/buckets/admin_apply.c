@@ -143,7 +143,7 @@ static void put_unknown_principals(struct request *r)
     principals_free(&all);
 }
 
-/* Only the store knows its storage classes and its --upload-expiry. */
+/* Only the store knows its storage classes. */
 static int judge_lifecycle(struct request *r, struct err *err)
 {
     const struct json_node *n = admin_member(r, rules_json_lifecycle.sub);
@@ -151,15 +151,9 @@ static int judge_lifecycle(struct request *r, struct err *err)
     int rc =
         n != NULL ? rules_json_read(&rules_json_lifecycle, n, &rules, err) : 0;
 
-    if (rc == 0 && rules.len > 0 && !s3_class_rules_fit(r, &rules)) {
+    if (rc == 0 && rules.len > 0 &&
+        !(s3_expiry_validate(r, &rules) && s3_class_rules_fit(r, &rules))) {
         rc = ADMIN_REPLIED;
-    } else if (rc == 0 && rules.len > 0) {
-        char *warning = s3_expiry_warning(r, &rules);
-
-        if (warning != NULL) {
-            notices_add(r, "%s", warning);
-        }
-        free(warning);
     }
     buf_free(&rules);
     return rc;

@@ -226,7 +226,7 @@ static bool fits(struct request *r, const struct config *c, struct buf *value)
         case META_CONFIG_NOTIFICATION:
             return task_fits(r, TASK_EVENTS, value);
         case META_CONFIG_LIFECYCLE:
-            return s3_class_rules_fit(r, value);
+            return s3_expiry_validate(r, value) && s3_class_rules_fit(r, value);
         case META_CONFIG_OWNERSHIP:
             return ownership_fits(r, value);
         case META_CONFIG_REPLICATION:
@@ -269,7 +269,6 @@ static void set_config(struct request *r, const struct config *c,
     meta_bucket_free(&before);
     if (rc == 0 && c->kind == META_CONFIG_LIFECYCLE && value->len > 0) {
         reply_header(r, SMALLEST, SMALLEST_ALL);
-        s3_expiry_warn(r, value);
     }
     if (rc == 0 && c->kind == META_CONFIG_NOTIFICATION) {
         warn_of_read_events(r, value);

@@ -73,7 +73,6 @@ def test_lifecycle_rules_have_a_form_and_show_what_they_delete(page, store):
     page.press("Edit lifecycle rule 2")
     page.fill(uploads="14")
     page.save()
-    page.sees("--upload-expiry, which aborts them after 7 days")
     changed, ours = rules()
     assert changed == {**theirs, "Expiration": {"Days": 10}}
     assert ours["Filter"] == {"Prefix": "tmp/"} and ours["Expiration"] == {"Days": 30}

@@ -599,24 +599,6 @@ def test_a_rule_that_is_removed_ends_at_once(make_server):
     assert left() == after
 
 
-@pytest.mark.parametrize("days, warns", [(7, False), (14, True)])
-def test_an_upload_announces_upload_expiry_if_that_comes_first(server, s3, bucket, days, warns, tmp_path):
-    rules = {"Rules": [{"ID": f"after{days}", "Status": "Enabled", "Filter": {},
-                        "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": days}}]}
-    (tmp_path / "store.json").write_text(json.dumps({"buckets": {bucket: {"lifecycle": rules}}}))
-    applied = server.cli("apply", str(tmp_path / "store.json"))
-    assert (b"--upload-expiry, which aborts them after 7 days" in applied.stdout + applied.stderr) == warns
-    headers = s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration=rules)["ResponseMetadata"]["HTTPHeaders"]
-    assert (f"after{days}" in headers.get("x-godwit-warning", "")) == warns
-    upload = s3.create_multipart_upload(Bucket=bucket, Key="k")
-    begun = s3.list_multipart_uploads(Bucket=bucket)["Uploads"][0]["Initiated"]
-    parts = s3.list_parts(Bucket=bucket, Key="k", UploadId=upload["UploadId"])
-    for told in upload, parts:
-        assert told["AbortRuleId"] == f"after{days}"
-        assert told["AbortDate"].timestamp() == int(begun.timestamp()) + 7 * 86400
-    assert any("--upload-expiry" in line and f"after{days}" in line for line in server.log().splitlines()) == warns
-
-
 def test_only_what_is_due_or_has_changed_is_looked_at(make_server):
     store = make_server("--lifecycle-interval", "100ms")
     s3 = store.client()
