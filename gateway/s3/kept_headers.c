@@ -14,6 +14,7 @@
 #include "gateway/http/request.h"
 #include "meta/command/command.h"
 #include "policy/metadata.h"
+#include "policy/object_facts.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/objects/tiering/storage_class.h"
@@ -262,7 +263,8 @@ static int add_header(struct buf *attrs, const char *name, const char *value,
         s3_attrs_add(attrs, name, value);
     } else if (text_starts(name, "x-amz-") && value[0] != '\0') {
         return err_set(err, ERR_BAD_INPUT,
-                       "%.64s cannot be given for one file of an archive", name);
+                       "%.64s cannot be given for one file of an archive",
+                       name);
     } else if (is_kept(name)) {
         keep(attrs, name, value);
     }
@@ -292,14 +294,30 @@ struct back {
     struct request *request;
     bool with_checksum;
     bool has_type;
+    bool hides_encoding;
 };
+
+/* The Content-Encoding of a sealed object is that of its content, so a client
+ * that undoes it fails on the sealed bytes. Browsers and HTTP libraries offer
+ * several codings, and undo them. S3 clients, which need the header to open or
+ * copy the object, offer one at most. */
+static bool would_misread(const struct request *r, const void *attrs,
+                          size_t len)
+{
+    const char *offered = request_header(r, "accept-encoding");
+
+    return offered != nullptr && strchr(offered, ',') != nullptr &&
+           strcmp(r->method, "GET") == 0 &&
+           s3_attrs_has(attrs, len, OBJECT_ENVELOPE, nullptr);
+}
 
 static bool reply_one(void *arg, const char *name, const char *value)
 {
     struct back *b = arg;
 
     if ((text_starts(name, CHECKSUM_PREFIX) && !b->with_checksum) ||
-        text_starts(name, S3_ATTRS_HIDDEN)) {
+        text_starts(name, S3_ATTRS_HIDDEN) ||
+        (b->hides_encoding && strcmp(name, "content-encoding") == 0)) {
         return true;
     }
     for (size_t i = 0; i < KEPT; i++) {
@@ -318,7 +336,7 @@ static bool reply_one(void *arg, const char *name, const char *value)
 void kept_headers_reply(struct request *r, const void *attrs, size_t len,
                         bool with_checksum)
 {
-    struct back b = {r, with_checksum, false};
+    struct back b = {r, with_checksum, false, would_misread(r, attrs, len)};
 
     s3_attrs_each(attrs, len, reply_one, &b);
     if (!b.has_type) {

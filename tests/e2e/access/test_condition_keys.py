@@ -52,7 +52,7 @@ OTHER_GLOBAL_KEYS = {
     "STS takes no MFA and no source identity": "MultiFactorAuthAge SourceIdentity"}
 # No way has these, so each has a test of its own.
 PROVED_APART = {"aws:FederatedProvider", "aws:SourceArn", "aws:SourceAccount"}
-ANONYMOUS = ["get, stray conditions", "list", "form, stray source: nothing", "copy: AES256",
+ANONYMOUS = ["get, stray conditions", "list", "form: nothing", "copy: AES256",
              "part, stray ACL: AES256", "delete in a batch, stray version, version"]
 
 
@@ -173,7 +173,7 @@ def test_random_conditions_on_every_key_agree_with_the_model(stage):
     assert len(verdicts) == 4 and len(WAYS) > len(KEYS)
 
 
-@pytest.mark.parametrize("name", ["put, stray directive and version", "form, stray source", "copy",
+@pytest.mark.parametrize("name", ["put, stray directive and version", "form", "copy",
                                   "archive", "completion, stray ACL", "delivery"])
 def test_the_defaults_of_a_bucket_are_not_the_callers_choice(stage, name):
     assert stage.allows(callers_of(name)[0], WAYS[name + ": defaults"](stage), [
@@ -249,7 +249,7 @@ UPLOAD_HEADERS = [SSE, f"{SSE}-aws-kms-key-id", f"{SSE}-customer-algorithm", "x-
 
 @pytest.mark.parametrize("name, headers", [
     ("put over an ETag", [*UPLOAD_HEADERS, "x-amz-checksum-sha256"]),
-    ("form, stray source: nothing", [SSE, "x-amz-storage-class"]),
+    ("form: nothing", [SSE, "x-amz-storage-class"]),
     ("begin an upload, stray condition: nothing", UPLOAD_HEADERS),
     ("copy: nothing", [*UPLOAD_HEADERS, "x-amz-copy-source", "x-amz-metadata-directive",
                        "x-amz-tagging-directive"]),

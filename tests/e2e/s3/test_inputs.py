@@ -204,7 +204,7 @@ def test_the_files_of_an_archive_keep_their_headers(raw, bucket):
         reply = upload({"minio." + name: "ON"})
         assert reply.status == 400 and reason in reply.body, reply
     assert b"not implemented for snowball" in upload({}, **{"If-None-Match": "*"}).body
-    assert raw.list_keys(bucket) == []
+    assert not raw.list_keys(bucket)
 
     records = {"minio.metadata.Content-Type": "text/plain", "minio.metadata.X-Amz-Meta-Owner": "a=b", "minio.metadata.Etag": "1"}
     assert upload(records, **{"x-amz-storage-class": "STANDARD_IA"}).status == 200
@@ -213,3 +213,10 @@ def test_the_files_of_an_archive_keep_their_headers(raw, bucket):
         got = raw.get(bucket, key)
         assert got.body == b"hi"
         assert [got.headers.get(name) for name in ("content-type", "x-amz-meta-owner", "x-amz-storage-class")] == expected
+
+
+def test_no_client_is_led_to_decompress_sealed_bytes(raw, bucket):
+    for key, body in ("sealed", b"age-encryption.org/v1\n-> X25519 " + b"A" * 200), ("plain", b"x"):
+        raw.put(bucket, key, body, {"Content-Encoding": "gzip"})
+    for key, offered, told in ("sealed", "deflate, gzip", None), ("sealed", "identity", "gzip"), ("plain", "deflate, gzip", "gzip"):
+        assert raw.get(bucket, key, {"Accept-Encoding": offered}).headers.get("content-encoding") == told

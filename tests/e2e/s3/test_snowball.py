@@ -234,7 +234,7 @@ def test_versions_tags_and_conditions(store, bucket):
         "PUT", bucket, "t", body=tar, headers=[
             ("x-amz-meta-snowball-auto-extract", "true"),
             ("If-None-Match", "*")])
-    assert reply.status == 501 and b"conditional" in reply.body
+    assert reply.status == 501 and b"not implemented for snowball" in reply.body
 
 
 def test_many_members_come_whole(store, bucket):
