@@ -167,7 +167,7 @@ STATIC_CFLAGS := -O2 -ffunction-sections -fdata-sections \
 # Only the code that handles each byte or each small object is built for speed, and the rest for size.
 # Check arm64 too: its file grows in steps of 64 KiB.
 STATIC_FAST := crypto/% base/buf.c base/wire.c fleet/batch.c \
-    $(patsubst %,edge-agent/%.c,intake/gather intake/intake_put intake/redact intake/redact_stream link/http_parse \
+    $(patsubst %,edge-agent/%.c,intake/gather intake/intake_put intake/redact intake/redact_check intake/redact_records link/http_parse \
     local/checksum local/http source/line_nesting source/lines spool/spool spool/spool_format spool/spool_index sync/sync_plan)
 $(STATIC)/obj/%.o: ALL_CFLAGS += $(if $(filter $(STATIC_FAST),$<),,-Os)
 .PHONY: edge-static edge-static-test edge-bounds deps-cross

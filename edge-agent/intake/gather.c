@@ -109,8 +109,9 @@ static void put_content(struct buf *out, const struct gather_reading *r)
         buf_str(out, ",\"value\":");
         for (size_t i = redact_mark_len(text->data, text->len); i < text->len;
              i++) {
-            /* In JSON, these can only stand between tokens. */
-            if (text->data[i] != '\n' && text->data[i] != '\r') {
+            /* These can only stand between tokens, or after the last. */
+            if (text->data[i] != '\n' && text->data[i] != '\r' &&
+                text->data[i] != '\0') {
                 buf_char(out, (char)text->data[i]);
             }
         }

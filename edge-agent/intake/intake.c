@@ -409,28 +409,6 @@ void intake_flush(struct intake *in)
     (void)gather_close(in->gather, true);
 }
 
-bool intake_redacts_json(const struct intake *in)
-{
-    return in->rules.drop_json != NULL && in->rules.drop_json->count > 0;
-}
-
-bool intake_names_redacted(const struct intake *in, const void *text,
-                           size_t len)
-{
-    const struct config_list *names = in->rules.drop_json;
-    bool found = false;
-
-    for (size_t i = 0; !found && names != NULL && i < names->count; i++) {
-        const char *dot = strrchr(names->items[i], '.');
-        char *quoted =
-            mem_printf("\"%s\"", dot != NULL ? dot + 1 : names->items[i]);
-
-        found = memmem(text, len, quoted, strlen(quoted)) != NULL;
-        free(quoted);
-    }
-    return found;
-}
-
 void intake_watch_keys(struct intake *in,
                        void (*changed)(void *arg, const char *key, size_t len),
                        void *arg)

@@ -24,7 +24,7 @@
 #include <stdint.h>
 
 #include "crypto/seal/seal.h"
-#include "edge-agent/intake/redact_stream.h"
+#include "edge-agent/intake/redact.h"
 #include "edge-agent/intake/series.h"
 #include "edge-agent/ring/timebase.h"
 #include "edge-agent/spool/spool.h"
@@ -36,6 +36,7 @@ struct edge_gather;
 struct err;
 struct intake;
 struct json_writer;
+struct redact_line;
 
 #define INTAKE_SMALL (64U * 1024)
 #define INTAKE_LARGE_MAX 16 /* large puts at a time: 200 KiB of memory each */
@@ -164,7 +165,7 @@ int intake_put_update(struct intake_put *p, const void *bytes, size_t len,
 void intake_put_md5(struct intake_put *p, uint8_t out[PRIM_MD5]);
 /* The object is whole: @done will tell that it is durable, or why not. The put
  * is released by then; on failure only abort. ERR_BAD_INPUT: fields are to be
- * left out of it, and it is no JSON. */
+ * left out of it, and it may still have one (redact_stream.h). */
 int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
                       struct err *err);
 /* Whoever waited for a finished put no longer does: @done will not come. */
@@ -186,17 +187,11 @@ int intake_put_drain(struct intake_put *p, bool last, struct buf *out,
 /* Returns its key, time and metadata, which are borrowed from @p. */
 struct spool_object intake_put_object(const struct intake_put *p);
 
-/* Applies the rules for redaction to a text that will be a part of an object,
- * and appends the result to @out. With @as_json it counts as declared to be
- * JSON. A text that passes unchecked is counted and logged under @name. Returns
- * ERR_BAD_INPUT or ERR_LIMIT if the rules refuse it. */
-int intake_redact_text(struct intake *in, const char *name, const char *text,
-                       size_t len, bool as_json, struct buf *out);
-/* Returns true if @text has, in quotes, a member's name that the rules remove
- * at some depth. */
-bool intake_names_redacted(const struct intake *in, const void *text,
-                           size_t len);
-bool intake_redacts_json(const struct intake *in);
+/* Redacts a line that will be a part of an object, as redact_line does. A line
+ * that passes unchecked is counted and logged under @name. */
+[[nodiscard]] int intake_redact_line(struct intake *in, const char *name,
+                                     const struct redact_line *line,
+                                     struct buf *out, struct err *err);
 
 /* The key is to go, here and where it was delivered. */
 int intake_delete(struct intake *in, const char *key, size_t key_len,

@@ -7,6 +7,7 @@
 #include "edge-agent/intake/budget.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/intake/keeping.h"
+#include "edge-agent/intake/redact_stream.h"
 #include "edge-agent/intake/shrink.h"
 #include "edge-agent/intake/tally.h"
 
@@ -62,6 +63,7 @@ struct intake {
     uint64_t counted_ms; /* when counters were last saved for their own sake */
     struct shrink *shrink; /* for small texts; NULL: none yet */
     unsigned streams;      /* large texts that are shrunk now */
+    size_t unpacking_bytes; /* see redact_stream_new */
 };
 
 /* Both ignore case. @names may be NULL. */
@@ -72,6 +74,17 @@ int intake_meta_write(struct buf *b, const struct intake_what *what,
                       const struct intake_rules *rules, struct err *err);
 /* Returns the content type that @what declares or its key implies, or NULL. */
 const char *intake_meta_type(const struct intake_what *what);
+/* Returns a new stream for the content of @what, or NULL if the rules remove no
+ * JSON members. */
+struct redact_stream *intake_redaction(struct intake *in,
+                                       const struct intake_what *what);
+/* Counts and logs the object if @r, which may be NULL, passed it unchecked. */
+void intake_note_unredacted(struct intake *in, const struct redact_stream *r,
+                            const char *key, size_t key_len);
+/* Returns ERR_BAD_INPUT if a value of the metadata has a redacted member. */
+[[nodiscard]] int intake_validate_metadata(const struct intake *in,
+                                           const struct intake_what *what,
+                                           struct err *err);
 /* Replaces @root if it is too old, or has given too many keys. */
 int intake_renew_root(struct intake *in, struct intake_root *root,
                       struct err *err);

@@ -150,9 +150,8 @@ static int open_put(struct intake *in, const struct intake_what *what,
     p->name_len = what->name_len;
     p->mark = what->mark;
     p->upload.unsized = what->size == 0;
-    if (in->rules.drop_json != NULL && in->rules.drop_json->count > 0) {
-        p->redact = redact_stream_new(in->rules.drop_json, in->rules.unreadable,
-                                      intake_meta_type(what));
+    p->redact = intake_redaction(in, what);
+    if (p->redact != NULL) {
         prim_hash_init(&p->kept_md5, PRIM_HASH_MD5);
     }
     prim_hash_init(&p->md5, PRIM_HASH_MD5);
@@ -170,7 +169,11 @@ int intake_put_open(struct intake *in, const struct intake_what *what,
                     struct intake_put **out, struct err *err)
 {
     int rule = intake_keep_rule(in, what->key, what->key_len);
+    int code = intake_validate_metadata(in, what, err);
 
+    if (code != 0) {
+        return code;
+    }
     return open_put(in, what, (struct intake_route){.keep_rule = rule}, out,
                     err);
 }
@@ -763,40 +766,6 @@ static int end_redaction(struct intake_put *p, struct err *err)
     return code;
 }
 
-static void note_unredacted(struct intake *in, const struct redact_stream *r,
-                            const char *key, size_t key_len)
-{
-    const char *why = r != NULL ? redact_stream_unchecked(r) : NULL;
-
-    if (why != NULL) {
-        spool_count_unredacted(in->spool);
-        tally_add(&in->tallies[INTAKE_UNREDACTED], key, key_len, why);
-    }
-}
-
-int intake_redact_text(struct intake *in, const char *name, const char *text,
-                       size_t len, bool as_json, struct buf *out)
-{
-    struct redact_stream *r;
-    int code;
-
-    if (!intake_redacts_json(in)) {
-        buf_append(out, text, len);
-        return 0;
-    }
-    r = redact_stream_new(in->rules.drop_json, in->rules.unreadable,
-                          as_json ? "application/json" : NULL);
-    code = redact_stream_update(r, text, len, out, NULL);
-    if (code == 0) {
-        code = redact_stream_final(r, out, NULL);
-    }
-    if (code == 0) {
-        note_unredacted(in, r, name, strlen(name));
-    }
-    redact_stream_free(r);
-    return code;
-}
-
 int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
                       struct err *err)
 {
@@ -813,7 +782,7 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
     if (code != 0) {
         return code;
     }
-    note_unredacted(p->in, p->redact, p->key, p->key_len);
+    intake_note_unredacted(p->in, p->redact, p->key, p->key_len);
     put_free(p);
     return 0;
 }
@@ -829,7 +798,7 @@ static int end_direct(struct intake_put *p, struct err *err)
     if (code != 0) {
         return code;
     }
-    note_unredacted(in, p->redact, p->key, p->key_len);
+    intake_note_unredacted(in, p->redact, p->key, p->key_len);
     if (in->changed != NULL) {
         in->changed(in->changed_arg, p->key, p->key_len);
     }

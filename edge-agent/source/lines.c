@@ -17,11 +17,11 @@
 #include "edge-agent/intake/accounts.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/intake/redact.h"
+#include "edge-agent/intake/redact_line.h"
 #include "edge-agent/intake/unspooled.h"
 #include "edge-agent/source/line_nesting.h"
 #include "fleet/readings_name.h"
 
-#define BLANKS " \t\r\n"
 #define WRAPPING_MAX 512 /* the time, and the names of members */
 
 _Static_assert(3 * LINES_TEXT_MAX + WRAPPING_MAX <= INTAKE_SMALL,
@@ -39,6 +39,7 @@ struct lines {
     uint64_t first_ms; /* when the oldest line came */
     bool blocked;      /* the spool refused them; the timer tries again */
     uint8_t nesting;   /* see line_nesting.h */
+    struct redact_open_value open;
     struct intake_arrival arrival;
     struct loop_timer timer;
     void (*on_store)(void *arg, uint64_t id);
@@ -183,6 +184,36 @@ void lines_discard(struct lines *l)
     clear(l);
 }
 
+/* The intake redacts the lines once more, with their wrapping and by the rules
+ * of now. A line that it refuses must not hold up the others. */
+static void drop_refused(struct lines *l)
+{
+    const char *p = (const char *)l->text.data, *end = p + l->text.len;
+    struct buf kept = {0}, redacted = {0};
+
+    while (p < end) {
+        const char *newline = memchr(p, '\n', (size_t)(end - p));
+        struct err why;
+
+        CHECK(newline != nullptr); /* add_record ends each line */
+        const struct redact_line line = {.text = p,
+                                         .len = (size_t)(newline + 1 - p)};
+        if (intake_redact_line(l->o.intake, l->folder, &line, &redacted,
+                               &why) == 0) {
+            buf_append(&kept, p, line.len);
+        } else {
+            lines_reject(l, why.text);
+            l->count--;
+        }
+        p += line.len;
+    }
+    buf_wipe(&redacted);
+    buf_wipe(&l->text);
+    l->text = kept;
+    l->held.fleeting = smaller_u64(l->held.fleeting, l->count);
+    update_account(l);
+}
+
 void lines_flush(struct lines *l)
 {
     struct err err = {{0}};
@@ -190,7 +221,13 @@ void lines_flush(struct lines *l)
     if (l->count == 0) {
         return;
     }
-    if (store(l, &err) == 0) {
+    int code = store(l, &err);
+
+    if (code == ERR_BAD_INPUT) {
+        drop_refused(l);
+        code = l->count > 0 ? store(l, &err) : 0;
+    }
+    if (code == 0) {
         account_enter(l->account, ENTRY_STORED, l->count);
         clear(l);
         return;
@@ -265,119 +302,21 @@ void lines_reject(struct lines *l, const char *why)
                      why);
 }
 
-static bool begins_object(const char *p)
-{
-    return *p == '{' && p[1 + strspn(p + 1, BLANKS)] == '"';
-}
-
-/* Returns the size of the valid JSON object at @p, or 0. */
-static size_t measure_object(char *p, size_t len)
-{
-    bool in_string = false;
-    size_t depth = 0, at = 0;
-
-    do {
-        char c = p[at++];
-
-        at += in_string && c == '\\';
-        in_string ^= c == '"';
-        depth += !in_string && c == '{';
-        depth -= !in_string && c == '}';
-    } while (at < len && depth > 0);
-    return depth == 0 && redact_can_read(
-                             &(struct buf){.data = (uint8_t *)p, .len = at})
-               ? at
-               : 0;
-}
-
-static bool redact_object(struct lines *l, const char *p, size_t len,
-                          struct buf *out)
-{
-    return intake_redact_text(l->o.intake, l->folder, p, len, true, out) == 0;
-}
-
-/* Redacts each object in a line such as `12:00 app[7]: {"gps":5} []`. Returns
- * false if one is broken, and may have a member that must not leave. */
-static bool redact_objects(struct lines *l, struct buf *text)
-{
-    char *p = (char *)text->data;
-    struct buf kept = {0};
-    size_t broken = SIZE_MAX; /* where the first such object is in @kept */
-    bool allowed;
-
-    if (!intake_redacts_json(l->o.intake)) {
-        return true;
-    }
-    for (size_t at = 0, len; at < text->len; at += len) {
-        bool begins = begins_object(p + at);
-
-        len = begins ? measure_object(p + at, text->len - at) : 0;
-        if (len == text->len) { /* The caller has redacted it as a whole. */
-            return true;
-        }
-        if (len == 0 || !redact_object(l, p + at, len, &kept)) {
-            broken = begins && broken == SIZE_MAX ? kept.len : broken;
-            buf_char(&kept, p[at]);
-            len = 1;
-        }
-    }
-    buf_wipe(text);
-    *text = kept;
-    kept = (struct buf){0};
-    /* The policy decides about it as about any other broken JSON. */
-    allowed = broken == SIZE_MAX ||
-              !intake_names_redacted(l->o.intake, text->data + broken,
-                                     text->len - broken) ||
-              redact_object(l, "{", 1, &kept);
-    buf_wipe(&kept);
-    return allowed;
-}
-
-/* A time or a word may pass for a bare value, which makes the text after an
- * object look like broken JSON. Returns true if the line @p does not begin with
- * an object, and the policy lets text pass. */
-static bool passes_as_text(struct lines *l, const char *p)
-{
-    char first = p[strspn(p, BLANKS "[\x1e\xfe\xff" BYTE_ORDER_MARK)];
-    struct buf copy = {0};
-    bool passes =
-        first != '{' && first != '\0' &&
-        intake_redact_text(l->o.intake, l->folder, "?", 1, false, &copy) == 0;
-
-    buf_free(&copy);
-    return passes;
-}
-
-/* Nobody can tell what the piece of a split line or of an indented value
- * belongs to, so it is treated like broken JSON. An item may be valid by
- * itself, so it is checked with an ending that no JSON has. */
 static bool redact(struct lines *l, const struct line *line, struct buf *out)
 {
     uint8_t no_nesting = 0;
     enum line_part part = line_nesting_step(
         line->is_aside ? &no_nesting : &l->nesting, line->text, line->len);
-    size_t ending = part == LINE_ITEM ? 2 : 0;
-    bool is_piece = line->split || part != LINE_WHOLE;
-    struct buf text = {0};
-    int code;
+    const struct redact_line what = {
+        .text = line->text,
+        .len = line->len,
+        .is_piece = line->split || part == LINE_ITEM,
+        .claims_json = part == LINE_MEMBER,
+        .open = line->is_aside ? nullptr : &l->open};
+    struct err why;
 
-    buf_append(&text, line->text, line->len);
-    buf_append(&text, " :", ending);
-    code = intake_redact_text(l->o.intake, l->folder, (const char *)text.data,
-                              text.len, is_piece, out);
-    if (code != 0 && !is_piece && passes_as_text(l, (const char *)text.data)) {
-        buf_wipe(out);
-        buf_append(out, text.data, text.len);
-        code = 0;
-    }
-    buf_wipe(&text);
-    if (code == 0 && ending > 0) {
-        CHECK(out->len >= ending);
-        out->len -= ending;
-        out->data[out->len] = '\0';
-    }
-    if (code != 0 || !redact_objects(l, out)) {
-        lines_reject(l, "a line cannot be redacted: it is not valid JSON");
+    if (intake_redact_line(l->o.intake, l->folder, &what, out, &why) != 0) {
+        lines_reject(l, why.text);
         return false;
     }
     return true;
@@ -422,7 +361,7 @@ static bool add_object(struct lines *l, const struct buf *text)
     timed = json_tree_member(root, "time") == NULL;
     if (is_object) {
         buf_str(&rest, timed && root->count > 0 ? "," : "");
-        buf_str(&rest, brace + 1); /* valid JSON has no NUL */
+        buf_str(&rest, brace + 1); /* up to any final NUL */
         add_record(l, timed, rest.data, rest.len);
     }
     buf_wipe(&rest);

@@ -22,7 +22,7 @@ FLAGS_libzstd += $(patsubst %,-DZSTD_EXCLUDE_%_BLOCK_COMPRESSOR, \
 objs = $(patsubst $(SRC)/%.c,$(OUT)/%.o,$(wildcard $(SRC)/$(1)))
 MBEDTLS := $(call objs,mbedtls/library/*.c)
 ZSTD := $(call objs,libzstd/lib/common/*.c) $(call objs,libzstd/lib/*compress/*.c)
-ZLIB := $(foreach f,inflate inftrees inffast adler32 crc32 zutil,$(OUT)/zlib/$(f).o)
+ZLIB := $(foreach f,inflate inftrees inffast deflate trees adler32 crc32 zutil,$(OUT)/zlib/$(f).o)
 
 .PHONY: libs
 libs: $(OUT)/lib/libmbedtls.a $(OUT)/lib/libzstd.a $(OUT)/lib/libz.a

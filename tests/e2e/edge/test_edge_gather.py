@@ -172,7 +172,7 @@ def test_readings_are_redacted_and_sealed_one_by_one(make_device):
     give(d, {"gather": [{"wait": "24h"}], "redact": {"json": ["gps", "time"]}})
     d.give("a", '{"gps": "secret", "t": "private"}')
     refused(d, "b", '{"gps": "secret', 400)
-    d.give("c", '{"time": 1}')
+    d.give("c", '{"time": 1}\0')  # as firmware in C sends it
     assert b"private" not in d.spool()
     d.flush()
     assert values(d, "") == [[{"t": "private"}, {}]]

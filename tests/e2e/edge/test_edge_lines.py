@@ -511,7 +511,7 @@ def test_a_broken_object_after_text_is_refused_if_it_names_a_redacted_member(mak
     log = tmp_path / "app.log"
     d = make_device("--tail", f"f={log}")
     set_policy(d, tmp_path, {"redact": {"json": ["gps", "user.pin"]}})
-    append(log, b'app: {"gps":5,"v":NaN}\napp: {"gps":5,"gps":6}\napp: {"user":{"pin":5,"name":"\xfc"}}\napp: {"v":NaN}\n')
+    append(log, b'app: {"gps":5,"v":NaN}\napp: {"user":{"pin":5},"cut\napp: {"user":{"pin":5,"name":"\xfc"}}\napp: {"v":NaN}\n')
     assert stored(d, "f") == [{"line": 'app: {"v":NaN}'}]
     assert d.status()["lost_messages"] == 3
 
@@ -520,7 +520,7 @@ def test_an_object_is_redacted_wherever_it_stands_in_a_line(make_device, tmp_pat
     log = tmp_path / "app.log"
     d = make_device("--tail", f"f={log}")
     set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})
-    lines = ['app.INFO: hello {@"n":1} []', 'app: [{@"n":1},{@"n":{"gps":1}}]', 'app: {"n":"cut',
+    lines = ['app.INFO: hello {@"n":1} []', 'app: [{@"n":1},{@"n":{@"m":1}}]', 'app: {"n":"cut',
              '2026-12-25 09:00:00 {@"n":1} took 3 ms', '[09:00:00] {@"n":1} and {@"n":2} done', 'temp {@"n":1} ok']
     torn = ['app: {@"n":"cut', 'app: {@"n":{"a":1}', '09:00 {@"n":NaN} ok']
     append(log, "".join(line.replace("@", '"gps":5,') + "\n" for line in lines + torn))

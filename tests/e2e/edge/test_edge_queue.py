@@ -310,7 +310,7 @@ def test_a_file_that_is_named_as_json_is_not_sent_unredacted(make_device, cam, t
     set_policy(d, {"redact": {"json": ["gps"]}})
     files = ["a.geojson", "a.json", "a.jsonl", "a.ndjson"]
     for name in *files, "a.txt":
-        (tmp_path / name).write_text('# logger\n{"gps":1}\n')
+        (tmp_path / name).write_text('# logger\n{"speed":1}\n')
         (tmp_path / name).rename(cam / name)
     eventually(lambda: sum(d.status()[count] for count in ("watch_refused", "watch_taken")) >= 5 and
                d.status()["watch_taken"])

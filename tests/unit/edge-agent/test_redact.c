@@ -16,11 +16,22 @@
 #include "base/err.h"
 #include "base/settings/config.h"
 #include "edge-agent/intake/redact.h"
-#include "edge-agent/intake/redact_stream.h"
+#include "edge-agent/intake/redact_records.h"
 
 static char gps[] = "gps", owner[] = "a.b \"c\"";
 static char *items[] = {gps, owner};
 static const struct config_list names = {items, 2};
+
+static int redact(const char *json, size_t len, const struct config_list *list,
+                  struct buf *out, struct err *err)
+{
+    const char *doubt = nullptr;
+    int code = redact_json(json, len, &(struct redact_rules){.names = list},
+                           out, &doubt, err);
+
+    assert_null(doubt);
+    return code;
+}
 
 static void named_members_go_and_others_stay_as_they_are(void **state)
 {
@@ -32,13 +43,17 @@ static void named_members_go_and_others_stay_as_they_are(void **state)
         {" { \"a\":1, \"b\":2 } ", " { \"a\":1, \"b\":2 } "},
         {"{\"t\": 21.50 ,\"gps\":[1,{\"x\":\"}\"}], \"u\":\"a,b\"}",
          "{\"t\": 21.50 ,\"u\":\"a,b\"}"},
-        {"{\"g\\u0070s\":1,\"a\":{\"gps\":2}}", "{\"a\":{\"gps\":2}}"},
+        {"{\"g\\u0070s\":1,\"a\":{\"gps\":2}}", "{\"a\":{}}"},
+        {"{\"gps\":1,\"g\\u0070s\":2}", "{}"},
+        {"{\"log\":\"\\ud83d\\ude00\\u0000\\/ {\\\"gps\\\":\\\"\\u00e4\\\", "
+         "\\\"t\\\":1}\\n\"}",
+         "{\"log\":\"\\ud83d\\ude00\\u0000\\/ {\\\"t\\\":1}\\n\"}"},
         {"{\"a.b \\\"c\\\"\":\"\\\\\",\"x\":\"\\\"\"}", "{\"x\":\"\\\"\"}"},
         {"{\"GPS\":1,\"gps \":2,\"gps\":3}", "{\"GPS\":1,\"gps \":2}"},
         {"{\"a\":\"x\\u0000y\",\"gps\":\"\\u0000\"}", "{\"a\":\"x\\u0000y\"}"},
         {"{\"gps\\u0000x\":1,\"gps\":2,\"g\\u0000\":3,\"g\":4}",
          "{\"g\\u0000\":3,\"g\":4}"},
-        {"[{\"gps\":1}]", "[{\"gps\":1}]"},
+        {"[{\"gps\":1}]", "[{}]"},
         {"\"gps\"", "\"gps\""},
         {"{\"a\":1e5,\"gps\":null,\"b\":true}", "{\"a\":1e5,\"b\":true}"},
     };
@@ -48,7 +63,7 @@ static void named_members_go_and_others_stay_as_they_are(void **state)
         struct buf out = {0};
         struct err err = {{0}};
         assert_int_equal(
-            redact_json(rows[i][0], strlen(rows[i][0]), &names, &out, &err), 0);
+            redact(rows[i][0], strlen(rows[i][0]), &names, &out, &err), 0);
         assert_string_equal((char *)out.data, rows[i][1]);
         assert_true(redact_can_read(&out));
         buf_free(&out);
@@ -70,18 +85,18 @@ static void a_name_with_dots_is_a_path(void **state)
         {"{\"f.gps\":1,\"f.a\":{\"b\":2},\"f\":{\"a.b\":3,\"a\":{\"b\":4}}}",
          "{\"f.a\":{},\"f\":{\"a\":{}}}"},
         {"{\"x\":{\"f\":{\"gps\":1}}, \"f\":{\"gp\":1,\"gps2\":2,\"a\":\"b\"}}",
-         "{\"x\":{\"f\":{\"gps\":1}}, "
-         "\"f\":{\"gp\":1,\"gps2\":2,\"a\":\"b\"}}"},
+         "{\"x\":{\"f\":{}},\"f\":{\"gp\":1,\"gps2\":2,\"a\":\"b\"}}"},
+        {"{\"f\":\"{\\\"gps\\\":1}\",\"g\":\"{\\\"gps\\\":2}\"}",
+         "{\"f\":\"{}\",\"g\":\"{\\\"gps\\\":2}\"}"},
     };
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct buf out = {0};
 
-        assert_int_equal(
-            redact_json(rows[i][0], strlen(rows[i][0]),
-                        &(struct config_list){paths, 2}, &out, NULL),
-            0);
+        assert_int_equal(redact(rows[i][0], strlen(rows[i][0]),
+                                &(struct config_list){paths, 2}, &out, NULL),
+                         0);
         assert_string_equal((char *)out.data, rows[i][1]);
         buf_free(&out);
     }
@@ -92,7 +107,6 @@ static void what_cannot_be_judged_is_refused(void **state)
     static const char *const rows[] = {"",
                                        "{",
                                        "{\"gps\":1",
-                                       "{\"gps\":1,\"g\\u0070s\":2}",
                                        "{gps:1}",
                                        "{\"gps\":1}{\"gps\":2}",
                                        "{\"a\":\"\xff\"}"};
@@ -102,13 +116,12 @@ static void what_cannot_be_judged_is_refused(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        assert_int_equal(
-            redact_json(rows[i], strlen(rows[i]), &names, &out, &err),
-            ERR_BAD_INPUT);
+        assert_int_equal(redact(rows[i], strlen(rows[i]), &names, &out, &err),
+                         ERR_BAD_INPUT);
     }
     memset(deep, '[', 100);
     memset(deep + 100, ']', 100);
-    assert_int_equal(redact_json(deep, 200, &names, &out, &err), ERR_LIMIT);
+    assert_int_equal(redact(deep, 200, &names, &out, &err), ERR_LIMIT);
     assert_int_equal(out.len, 0);
 }
 
@@ -146,23 +159,24 @@ static void json_is_known_by_its_type(void **state)
 static void stream(const char *text, size_t run, enum redact_unreadable mode,
                    struct buf *result)
 {
-    struct redact_stream *r = redact_stream_new(&names, mode, NULL);
+    const struct redact_rules rules = {.names = &names, .unreadable = mode};
+    struct redact_records *r = redact_records_new(&rules, false);
     struct buf out = {0};
     size_t len = strlen(text);
     int code = 0;
 
     for (size_t at = 0; code == 0 && at < len; at += run) {
-        code = redact_stream_update(
+        code = redact_records_update(
             r, text + at, len - at < run ? len - at : run, &out, NULL);
     }
-    code = code == 0 ? redact_stream_final(r, &out, NULL) : code;
+    code = code == 0 ? redact_records_final(r, &out, NULL) : code;
     buf_char(&out, '\0');
     buf_clear(result);
     buf_printf(result, "%s%s",
-               code == 0 && redact_stream_unchecked(r) ? "?" : "",
+               code == 0 && redact_records_unchecked(r) ? "?" : "",
                code == 0 ? (char *)out.data : "refused");
     buf_free(&out);
-    redact_stream_free(r);
+    redact_records_free(r);
 }
 
 static void records_are_found_wherever_the_stream_is_cut(void **state)
@@ -210,16 +224,16 @@ static void json_in_utf16_or_utf32_is_refused(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct redact_stream *r =
-            redact_stream_new(&names, REDACT_REFUSE_JSON, NULL);
+        const struct redact_rules rules = {.names = &names};
+        struct redact_records *r = redact_records_new(&rules, false);
         struct buf out = {0};
         int code = 0;
         for (size_t at = 0; code == 0 && at < rows[i].len; at++) {
-            code = redact_stream_update(r, rows[i].bytes + at, 1, &out, NULL);
+            code = redact_records_update(r, rows[i].bytes + at, 1, &out, NULL);
         }
         assert_int_equal(code, rows[i].code);
         buf_free(&out);
-        redact_stream_free(r);
+        redact_records_free(r);
     }
 }
 
@@ -232,6 +246,8 @@ static void unreadable_content_is_refused_or_flagged(void **state)
         {"{\x01}x", "?{\x01}x", "?{\x01}x"},
         {"time,gps\n", "?time,gps\n", "?time,gps\n"},
         {"{ \"gps\":1", "refused", "?{ \"gps\":1"},
+        {"09:00 x \"gps\": 1", "refused", "?09:00 x \"gps\": 1"},
+        {"{\"s\":\"\\\"gps\\\":1\"}", "refused", "?{\"s\":\"\\\"gps\\\":1\"}"},
         {"[{\"gps\":1}", "refused", "?[{}"},
         {"{\"gps\":1} x", "refused", "?{} x"},
         {"{\"a\":}\n{\"gps\":1}", "refused", "?{\"a\":}\n{}"},

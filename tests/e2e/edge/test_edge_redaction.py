@@ -1,0 +1,66 @@
+"""Goal: by no way into the agent does a redacted value reach the store, and what is refused is counted and harms nothing
+else. Method: one agent with every kind of source at a real store. The cases are in tests/unit/edge-agent/test_redact*.c."""
+import gzip
+import json
+import re
+import socket
+import zlib
+from compression import zstd
+
+from rig.edge import edge_at_store
+from rig.edge.edge_policy import give
+from rig.util import eventually
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+POLICY = {"redact": {"json": ["gps"]}}
+RECORD, REDACTED = b'{"gps":"52.5170","speed":3}', b'{"speed":3}'
+TEXT = b"app[7]: at " + RECORD + b"\n"
+PICTURE = b"\xff\xd8\xff\xe0\0" + RECORD
+
+
+def delivered(device):
+    device.flush()
+    return {key: device.store.boto.get_object(Bucket="sensors", Key=device.key(key))["Body"].read() for key in device.versions()}
+
+
+def test_objects_are_redacted_or_refused(make_device, tmp_path):
+    folder = tmp_path / "drop"
+    folder.mkdir()
+    d = make_device(f"--watch={folder}", seal="cluster")
+    give(d, POLICY)
+    path = "/sensors/" + d.key("refused")
+    for codec in gzip, zlib, zstd:
+        d.give(codec.__name__, codec.compress(RECORD))
+    d.give("picture", PICTURE)
+    upload = re.search(rb"<UploadId>(.*)</UploadId>", d.ask("POST", path + "?uploads")[1])[1].decode()
+    parts = "".join(f"<Part><PartNumber>{n}</PartNumber><ETag>{d.ask('PUT', f'{path}?uploadId={upload}&partNumber={n}', body)[2]['ETag']}</ETag></Part>"
+                    for n, body in ((1, b"x" * (5 << 20) + TEXT[:14]), (2, TEXT[14:])))
+    for status, said, _ in (d.ask("PUT", path, TEXT), d.ask("PUT", path, gzip.compress(TEXT)),
+                       d.ask("PUT", path, b"1", {"x-amz-meta-fix": RECORD.decode()}),
+                       d.ask("POST", f"{path}?uploadId={upload}", f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>")):
+        assert status == 400 and b"a member that the policy redacts" in said, said
+    assert d.status()["rejected_objects"] == 4
+    (tmp_path / "trip.log").write_bytes(TEXT)
+    (tmp_path / "trip.log").rename(folder / "trip.log")
+    eventually(lambda: d.status()["watch_refused"])
+    assert (folder / "trip.log").rename(tmp_path / "trip.log").read_bytes() == TEXT
+    got = delivered(d)
+    assert [codec.decompress(got.pop(codec.__name__)) for codec in (gzip, zlib, zstd)] == [REDACTED] * 3
+    assert got == {"picture": PICTURE}
+
+
+def test_lines_are_redacted_or_refused_one_by_one(make_device, tmp_path):
+    log, path = tmp_path / "app.log", str(tmp_path / "syslog")
+    d = make_device("--tail", f"f={log}", "--syslog", path, seal="cluster")
+    give(d, POLICY)
+    docker = [{"log": text + "\n", "stream": "stdout"} for text in (RECORD.decode(), RECORD.decode()[:18], "harmless")]
+    log.write_text("".join(json.dumps(line) + "\n" for line in docker))
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+        # The name of a host is no free text, so only the check of the whole object sees it.
+        for message in b"<8>1 - 'gps':52.5170 - - - - hello", b"<8>1 - box - - - - " + RECORD:
+            sender.sendto(message, path)
+    lines = [json.loads(line) for body in delivered(d).values() for line in body.splitlines()]
+    assert sorted(line.get("log") or line["message"] for line in lines) == ["harmless\n", '{"speed":3}', '{"speed":3}\n']
+    assert "52.5170" not in str(lines) + d.text()
+    assert d.status()["rejected_objects"] == d.status()["lost_messages"] == 2
