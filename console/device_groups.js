@@ -106,7 +106,7 @@ const one = (g, now, parcel) => ({ title: g.name, content: [
         ? `For ${count(g.code_uses)} more, until ${time(g.code_expires_ms)}` : "None"]]))),
   parcel,
   policyCard({ group: g.name }, g.policy,
-    "The policy applies to the group's devices that have none of their own.",
+    "The policy applies to the group's devices that have none of their own. Its redaction applies to all of them.",
     () => storedPolicy(g.name))] });
 
 /** @param {string[]} place @param {AbortSignal} signal */

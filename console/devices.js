@@ -115,6 +115,8 @@ async function one(name, signal) {
   const { devices: [d], now_ms: now } = await get(name, signal);
   const r = d.report ?? {};
   const rules = d.settings.policy;
+  const added = rules && JSON.parse(rules.document).redact;
+  const names = [...added?.json ?? [], ...added?.metadata ?? []];
   const { hours } = policyOf(d);
   // Recordings outlast their rule.
   const keeps = rules && (rules.keeps ||
@@ -168,10 +170,11 @@ async function one(name, signal) {
           : rules ? `Version ${rules.version}${rules.inherited ? ", from its group" : ""}; ` +
           `the device has version ${r.policy_version ?? 0}`
           : "None"],
+        names.length > 0 && ["Its bucket or group also redacts", names.join(", ")],
         r.policy_error && ["Policy refused", r.policy_error]]))),
     recentReadings(d, signal),
     policyCard({ name }, policyOf(d),
-      "A device with a policy of its own follows no group's, even if it joins a group that redacts. " +
+      "A device with a policy of its own follows no group's, but still redacts what its group and its bucket do. " +
       "An empty policy returns it to its group's.",
     () => storedPolicy(name)),
   ] };

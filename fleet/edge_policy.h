@@ -13,9 +13,9 @@
  *
  * The document is valid only for the named device, and its version number is
  * higher than that of every earlier document. The optional member "redact"
- * holds the redaction rules of the device's bucket. These rules name fields
- * that the device must remove from objects, in addition to the fields that the
- * policy names.
+ * holds the redaction rules of the device's bucket and of its group. These
+ * rules name fields that the device must remove from objects, in addition to
+ * the fields that the policy names.
  *
  * Threads: any; a policy belongs to its caller.
  */

@@ -75,6 +75,9 @@ char *former_policy_in_force(const char *document)
     json_write_object(&w, "redact");
     (void)put_unions(&w, json_at(policy, "redact"), json_at(root, "redact"),
                      NULL);
+    if (json_is_text(root, "redact.unreadable", "refuse")) {
+        json_write_text(&w, "unreadable", "refuse");
+    }
     json_write_finish(&w);
     patch = json_tree_of((const char *)text.data);
     all = json_merge(own, json_tree_root(patch));
@@ -119,17 +122,32 @@ char *former_policy_patch(const struct json_node *former, const char *document,
     return (char *)text.data;
 }
 
-bool former_policy_hides(const char *document, const struct json_node *group)
+char *former_policy_added(const char *bucket, const char *group,
+                          const char *policy)
 {
-    struct json_tree *tree = json_tree_of(document);
-    const struct json_node *own =
-        json_at(json_tree_root(tree), "policy.redact");
-    char *lacking = former_policy_patch(group, document, false);
-    bool hides = lacking != NULL ||
-                 (json_is_text(group, "redact.unreadable", "refuse") &&
-                  json_is_text(own, "unreadable", "seal"));
+    struct json_tree *of_bucket = json_tree_of(bucket);
+    struct json_tree *of_group = json_tree_of(group);
+    struct json_tree *of_device = json_tree_of(policy);
+    const struct json_node *more = json_at(json_tree_root(of_group), "redact");
+    const struct json_node *own = json_at(json_tree_root(of_device), "redact");
+    struct buf text = {0};
+    struct json_writer w = json_write_start(&text);
+    bool adds = put_unions(&w, json_tree_root(of_bucket), more, own);
 
-    free(lacking);
-    json_tree_free(tree);
-    return hides;
+    if (json_is_text(more, "unreadable", "refuse") &&
+        !json_is_text(own, "unreadable", "refuse")) {
+        json_write_text(&w, "unreadable", "refuse");
+        adds = true;
+    }
+    json_write_finish(&w);
+    struct json_tree *patch = json_tree_of((const char *)text.data);
+    char *added =
+        adds ? json_merge(bucket, json_tree_root(patch)) : mem_strdup(bucket);
+
+    json_tree_free(patch);
+    buf_free(&text);
+    json_tree_free(of_device);
+    json_tree_free(of_group);
+    json_tree_free(of_bucket);
+    return added;
 }

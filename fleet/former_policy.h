@@ -16,7 +16,8 @@ struct json_node;
 #define FORMER_POLICY "former_policy"
 
 /* Returns the policy in a signed @document (edge_policy.h), with what the
- * bucket redacts as a part of its own "redact". @document may be "". */
+ * bucket and the group redact as a part of its own "redact". @document may be
+ * "". */
 char *former_policy_in_force(const char *document);
 
 /* Returns the patch by which the policy in @document redacts all that @former
@@ -25,8 +26,10 @@ char *former_policy_in_force(const char *document);
 char *former_policy_patch(const struct json_node *former, const char *document,
                           bool keeps);
 
-/* Returns true if the policy in @document lets through something that the
- * policy @group redacts. */
-bool former_policy_hides(const char *document, const struct json_node *group);
+/* Returns the member "redact" of a document: what the @bucket redacts, and what
+ * the policy of the @group does beyond the device's @policy. @bucket and the
+ * result are "" if there is nothing. */
+char *former_policy_added(const char *bucket, const char *group,
+                          const char *policy);
 
 #endif

@@ -19,6 +19,7 @@
 #include "cli/frame/warnings.h"
 #include "client/s3_client.h"
 #include "gateway/admin/buckets/policy_notices.h"
+#include "gateway/admin/buckets/redact_names.h"
 #include "policy/store_policy.h"
 
 #define PATH "/-/policy"
@@ -375,6 +376,7 @@ static int with_file(const struct cli_options *o, const char *verb,
 
     if (rc == 0) {
         rc = store_policy_read(file.data, file.len, &policy, err);
+        rc = rc != 0 ? rc : redact_names_validate_bucket(policy, err);
         err_wrap(err, rc, "%s", path);
     }
     if (rc == 0 && strcmp(verb, "check") == 0) {

@@ -575,8 +575,8 @@ static void print_policy(const struct json_node *d)
             answer_print_raw(overrides);
         }
         if (redact != NULL) {
-            answer_print(
-                d, "{name}: the policy of the device's bucket also redacts ");
+            answer_print(d,
+                         "{name}: the device's bucket or group also redacts ");
             answer_print_raw(redact);
         }
         answer_print_raw(policy);

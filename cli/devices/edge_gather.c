@@ -10,6 +10,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/warnings.h"
 #include "fleet/edge_policy.h"
+#include "gateway/edge/pattern_warnings.h"
 
 static const struct json_node *covering_rule(const struct json_node *policy,
                                              const char *prefix)
@@ -57,6 +58,7 @@ static size_t write_rules(const struct config_list *prefixes,
 int edge_gather_check(const struct edge_options *o, struct err *err)
 {
     struct edge_policy policy;
+    struct json_tree *tree;
     struct buf text = {0};
     struct json_writer w;
     int rc;
@@ -67,7 +69,12 @@ int edge_gather_check(const struct edge_options *o, struct err *err)
     w = json_write_start(&text);
     write_rules(&o->gather, NULL, &w);
     json_write_finish(&w);
-    rc = edge_policy_read(text.data, text.len, &policy, err);
+    tree = json_tree_of((const char *)text.data);
+    rc = pattern_warnings_validate(json_tree_root(tree), nullptr, err);
+    if (rc == 0) {
+        rc = edge_policy_read(text.data, text.len, &policy, err);
+    }
+    json_tree_free(tree);
     buf_free(&text);
     if (rc != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "--gather");

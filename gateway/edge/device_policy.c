@@ -16,6 +16,7 @@
 #include "fleet/agent_needs.h"
 #include "fleet/edge_policy.h"
 #include "fleet/ended.h"
+#include "fleet/former_policy.h"
 #include "fleet/obedience.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/gateway_internal.h"
@@ -141,8 +142,16 @@ int device_policy_check(const char *policy, size_t len, struct err *err)
 struct composed {
     char *policy;
     char *overrides; /* NULL: none */
+    char *added;     /* the document's "redact" */
     bool inherited;
 };
+
+static void composed_free(struct composed *c)
+{
+    free(c->policy);
+    free(c->overrides);
+    free(c->added);
+}
 
 static bool is_other(const char *policy, const char *old)
 {
@@ -193,10 +202,10 @@ static int inherit(struct round *w, const char *group,
 }
 
 /* @present is the member "policy" of the settings, and @old the policy in its
- * document. The caller frees the texts of @out, also after a failure. */
-static int compose(struct round *w, const struct json_node *present,
-                   const char *old, const char *group, struct composed *out,
-                   struct err *err)
+ * document. */
+static int compose_own(struct round *w, const struct json_node *present,
+                       const char *old, const char *group, struct composed *out,
+                       struct err *err)
 {
     const struct json_node *overrides = json_at(present, "overrides");
     const char *given = w->change.own;
@@ -216,6 +225,52 @@ static int compose(struct round *w, const struct json_node *present,
     out->policy = own;
     return w->change.patch != NULL ? device_policy_check(own, strlen(own), err)
                                    : 0;
+}
+
+/* Agents of every release refuse a document that exceeds these limits. */
+static int validate_added(const char *added, struct err *err)
+{
+    struct json_tree *tree = json_tree_of(added);
+    const struct json_node *root = json_tree_root(tree);
+    bool fits = strlen(added) <= EDGE_POLICY_REDACT_BYTES;
+
+    for (const struct json_node *list = root != nullptr ? root->first : nullptr;
+         list != nullptr; list = list->next) {
+        fits &= list->count <= EDGE_REDACT_MAX;
+    }
+    json_tree_free(tree);
+    if (!fits) {
+        return err_set(err, ERR_LIMIT,
+                       "policy: the bucket and the group together may add at "
+                       "most %d names to a list of redact, and %u bytes; add "
+                       "some of the group's names to the device's own policy",
+                       EDGE_REDACT_MAX, EDGE_POLICY_REDACT_BYTES);
+    }
+    return 0;
+}
+
+/* For the device with these @settings. The caller frees @out, also after a
+ * failure. */
+static int compose(struct round *w, const struct json_node *settings,
+                   const char *old, const char *group, struct composed *out,
+                   struct err *err)
+{
+    int rc = compose_own(w, json_at(settings, "policy"), old, group, out, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = read_redaction(w, json_text_or(settings, "bucket", ""), err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = read_group(w, group, err);
+    if (rc != 0) {
+        return rc;
+    }
+    out->added = former_policy_added(w->redaction.value, w->group_policy.value,
+                                     out->policy);
+    return validate_added(out->added, err);
 }
 
 /* ---- agents that are too old ---- */
@@ -262,15 +317,14 @@ static void note_if_too_old(struct round *w, const struct meta_device *d,
     if (group == NULL) {
         group = json_text_or(settings, "group", "");
     }
-    if (compose(w, json_at(settings, "policy"), old, group, &c, NULL) == 0) {
-        struct agent_need need = agent_need_of_policy(agent, c.policy, redact);
+    if (compose(w, settings, old, group, &c, NULL) == 0) {
+        struct agent_need need = agent_need_of_policy(agent, c.policy, c.added);
 
         if (need.fit > agent_need_of_policy(agent, old, redact).fit) {
             add_too_old(found, d->name, need);
         }
     }
-    free(c.policy);
-    free(c.overrides);
+    composed_free(&c);
     free(redact);
     free(old);
     json_tree_free(document);
@@ -336,11 +390,10 @@ static char *rules_in_force(const char *settings)
 {
     struct json_tree *tree = json_tree_of(settings);
     const struct json_node *root = json_tree_root(tree);
-    struct json_tree *document =
-        json_tree_of(json_text_or(root, "policy.document", ""));
-    const struct json_node *policy =
-        json_at(json_tree_root(document), "policy");
-    char *redaction = copy_value(document, "redact", "{}");
+    char *all =
+        former_policy_in_force(json_text_or(root, "policy.document", ""));
+    struct json_tree *document = json_tree_of(all);
+    const struct json_node *policy = json_tree_root(document);
     struct buf out = {0};
     struct json_writer w = json_write_start(&out);
 
@@ -348,14 +401,13 @@ static char *rules_in_force(const char *settings)
          m != NULL; m = m->next) {
         device_copy_member(&w, m);
     }
-    json_write_raw(&w, "the bucket's redact", "%s", redaction);
     if (json_is_true(root, "policy.inherited")) {
         json_write_text(&w, "the policy of group",
                         json_text_or(root, "group", ""));
     }
     json_write_finish(&w);
-    free(redaction);
     json_tree_free(document);
+    free(all);
     json_tree_free(tree);
     return (char *)out.data;
 }
@@ -473,7 +525,7 @@ static int put_signed(struct round *w, const char *device, uint64_t version,
                        "policies of devices are signed by the cluster's CA: "
                        "start the server with --tls auto");
     }
-    buf_str(&redact, w->redaction.value);
+    buf_str(&redact, c->added);
     edge_policy_document(device, version, c->policy, strlen(c->policy), &redact,
                          &document);
     rc =
@@ -520,10 +572,10 @@ static int put_policy(struct round *w, const struct meta_device *d,
     const struct json_node *before = json_tree_root(stored);
     const struct json_node *report = w->change.report;
     struct composed c = {.policy = NULL};
-    int rc = compose(w, present, old, group, &c, err);
+    int rc = compose(w, settings, old, group, &c, err);
 
     if (rc == 0 && (is_edit(&w->change) || is_other(c.policy, old) ||
-                    strcmp(old_redaction, w->redaction.value) != 0 ||
+                    strcmp(old_redaction, c.added) != 0 ||
                     must_insist(w->r, present, before, report))) {
         *version = obedience_next_version(
             present, report != NULL ? report : before,
@@ -534,8 +586,7 @@ static int put_policy(struct round *w, const struct meta_device *d,
     }
     json_tree_free(stored);
     json_tree_free(document);
-    free(c.policy);
-    free(c.overrides);
+    composed_free(&c);
     free(old);
     free(old_redaction);
     return rc;
@@ -560,13 +611,11 @@ static int make_command(struct round *w, const struct meta_device *d,
     old = json_tree_root(tree);
     present = json_text_or(old, "group", "");
     group = w->change.group != NULL ? w->change.group : present;
-    rc = read_redaction(w, json_text_or(old, "bucket", ""), err);
-    if (rc == 0) {
-        struct json_writer out = json_write_start(settings);
-        put_others(&out, old, group);
-        rc = put_policy(w, d, old, group, &out, version, err);
-        json_write_finish(&out);
-    }
+    struct json_writer out = json_write_start(settings);
+
+    put_others(&out, old, group);
+    rc = put_policy(w, d, old, group, &out, version, err);
+    json_write_finish(&out);
     if (rc == 0 && settings->len > META_DEVICE_SETTINGS_MAX) {
         rc = err_set(err, ERR_LIMIT,
                      "policy: the policy and the device's other settings are "
@@ -645,33 +694,56 @@ int device_policy_renew(struct request *r, const char *device,
     return rc;
 }
 
-/* Rules that come from another site change no device's policy by themselves. */
-static bool has_stale_redaction(struct request *r,
-                                const struct json_node *settings)
+/* Returns true if @document differs from what these two would give it. */
+static bool lacks_redaction(const char *document,
+                            const struct meta_bucket *bucket, const char *group)
 {
-    struct meta_bucket bucket = {.owner = NULL};
-    struct store_policy *policy;
-    struct json_tree *document;
-    char *redaction;
-    bool stale;
+    struct store_policy *rules = policy_of_bucket(bucket);
+    struct json_tree *tree = json_tree_of(document);
+    char *policy = copy_value(tree, "policy", "{}");
+    char *has = copy_value(tree, "redact", "");
+    char *due = former_policy_added(
+        rules != nullptr && rules->redact != nullptr ? rules->redact : "",
+        group, policy);
+    bool lacks = strcmp(has, due) != 0;
 
-    if (meta_bucket_local(r->store->meta, json_text_or(settings, "bucket", ""),
-                          &bucket, NULL) != 0 ||
-        bucket.config[META_CONFIG_REPLICATION].len == 0) {
-        meta_bucket_free(&bucket);
-        return false;
-    }
-    policy = policy_of_bucket(&bucket);
-    document = json_tree_of(json_text_or(settings, "policy.document", ""));
-    redaction = copy_value(document, "redact", "");
-    stale = strcmp(redaction, policy != NULL && policy->redact != NULL
-                                  ? policy->redact
-                                  : "") != 0;
-    free(redaction);
-    json_tree_free(document);
-    store_policy_free(policy);
+    free(due);
+    free(has);
+    free(policy);
+    json_tree_free(tree);
+    store_policy_free(rules);
+    return lacks;
+}
+
+/* Rules that come from another site change no device's policy by themselves,
+ * and a server of 0.8.0 signs a device's own policy without its group's lists.
+ * After an error, the device's next report looks again. */
+static bool has_stale_redaction(struct request *r,
+                                const struct json_node *settings,
+                                const struct json_node *report)
+{
+    const struct json_node *policy = json_at(settings, "policy");
+    const char *name = json_text_or(settings, "group", "");
+    bool may_hide_group = *name != '\0' &&
+                          obedience_of(policy, report) != OBEDIENCE_FOREIGN &&
+                          (!json_is_true(policy, "inherited") ||
+                           json_at(policy, "overrides.redact") != nullptr);
+    struct meta_bucket bucket = {.owner = nullptr};
+    struct meta_device_group group = {.policy = nullptr};
+    struct err why = {{0}};
+    struct meta *m = r->store->meta;
+    bool is_stale =
+        meta_bucket_local(m, json_text_or(settings, "bucket", ""), &bucket,
+                          &why) == 0 &&
+        (may_hide_group || bucket.config[META_CONFIG_REPLICATION].len > 0) &&
+        (*name == '\0' ||
+         meta_device_group_local(m, name, &group, &why) == 0) &&
+        lacks_redaction(json_text_or(policy, "document", ""), &bucket,
+                        group.policy);
+
+    meta_device_group_free(&group);
     meta_bucket_free(&bucket);
-    return stale;
+    return is_stale;
 }
 
 int device_policy_insist(struct request *r, const struct meta_device *d,
@@ -682,7 +754,7 @@ int device_policy_insist(struct request *r, const struct meta_device *d,
     const struct device_change change = {.report = report};
     bool must = must_insist(r, json_at(json_tree_root(settings), "policy"),
                             json_tree_root(before), report) ||
-                has_stale_redaction(r, json_tree_root(settings));
+                has_stale_redaction(r, json_tree_root(settings), report);
     uint64_t version;
 
     json_tree_free(settings);

@@ -1,9 +1,9 @@
 /* device_policy.h: composes and signs the policies of devices.
  *
- * A device follows its own policy, or its group's if its own is empty. The
- * policy of its bucket (policy/store_policy.h) may add names to redact. These
- * make the document (fleet/edge_policy.h) that the cluster's CA signs. It is
- * kept in the device's settings as
+ * A device follows its own policy, or its group's if its own is empty. In any
+ * case it also redacts what its group and its bucket (policy/store_policy.h)
+ * do. These make the document (fleet/edge_policy.h) that the cluster's CA
+ * signs. It is kept in the device's settings as
  *
  *     "policy":{"version":N,"document":"...","signature":"<base64>"}
  *
@@ -16,9 +16,6 @@
  * version, and none overwrites another that was made at the same time. In a
  * restored catalogue, versions follow the clock, so that none is given out
  * twice, and "era" (meta_era.h) shows that a policy was made since.
- *
- * Overrides are no copy of the group's policy, because later rules for
- * redaction would not reach such a copy.
  *
  * The functions return ERR_LIMIT if the settings would become too long, and
  * ERR_UNAVAILABLE if this server cannot reach the CA. Threads: workers.
@@ -70,7 +67,7 @@ int device_policy_renew(struct request *r, const char *device,
  * policy, but turns out to have another that it will not give up for it, this
  * signs the policy with a higher version. A policy from before a restore is
  * left alone, because the device's may be the later one. It also renews a
- * policy that lacks what its bucket now redacts. */
+ * policy that lacks what its bucket or its group now redacts. */
 int device_policy_insist(struct request *r, const struct meta_device *d,
                          const struct json_node *report, struct err *err);
 

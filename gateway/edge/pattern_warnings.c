@@ -31,50 +31,72 @@ void pattern_warnings_prefix(const char *field, const char *prefix,
     }
 }
 
-void pattern_warnings_policy(const struct json_node *policy, struct buf *lines)
-{
-    size_t i = 0;
+/* ---- rules that cannot match ---- */
 
-    JSON_EACH (rule, policy, "gather") {
-        char *field = mem_printf("gather.%zu.prefix", i++);
-        pattern_warnings_prefix(field, json_text_or(rule, "prefix", ""), lines);
-        free(field);
+/* Returns how much of @prefix repeats where the device with @settings delivers.
+ * One folder alone does not count, because a source may have that name too. */
+static size_t place_len(const char *prefix, const struct json_node *settings)
+{
+    const char *bucket = json_text_or(settings, "bucket", "");
+    const char *own = json_text_or(settings, "prefix", "");
+    const char *slash = strchr(own, '/');
+    size_t at = strlen(bucket);
+
+    if (*own != '\0' && text_starts(prefix, bucket) && prefix[at] == '/' &&
+        text_starts(prefix + at + 1, own)) {
+        return at + 1 + strlen(own);
     }
-    i = 0;
-    JSON_EACH (item, policy, "redact.json") {
-        const char *name = json_text_or(item, "", "");
-        if (strpbrk(name, "/*[") != NULL || text_starts(name, "$.") ||
-            name[0] == '.') {
-            buf_printf(lines,
-                       "redact.json.%zu is no pattern. Name a nested "
-                       "member with dots alone, as in fields.gps\n",
-                       i);
-        }
-        i++;
-    }
+    return slash != nullptr && slash[1] != '\0' && text_starts(prefix, own)
+               ? strlen(own)
+               : 0;
 }
 
-/* ---- keep rules ---- */
-
-int pattern_warnings_refuse_keep(const struct json_node *policy,
-                                 struct err *err)
+static int validate_rules(const struct json_node *policy, const char *list,
+                          const struct json_node *settings, struct err *err)
 {
     size_t i = 0;
 
-    JSON_EACH (rule, policy, "keep") {
+    JSON_EACH (rule, policy, list) {
         const char *prefix = json_text_or(rule, "prefix", "");
+        /* The topic of a reading may begin with a slash. */
+        size_t needless = strcmp(list, "keep") == 0 ? strspn(prefix, "/") : 0;
 
-        if (is_pattern(prefix) || text_starts(prefix, "s3://")) {
+        needless += place_len(prefix + needless, settings);
+        if (text_starts(prefix, "s3://")) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "%s.%zu.prefix: cannot be a URL; write what follows "
+                           "the device's own prefix, or \"\" for all",
+                           list, i);
+        }
+        if (is_pattern(prefix)) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "%s.%zu.prefix: cannot be a pattern; write how the "
+                           "names begin: \"%.*s\"",
+                           list, i, (int)strcspn(prefix + needless, "*#+"),
+                           prefix + needless);
+        }
+        if (needless > 0) {
             return err_set(
                 err, ERR_BAD_INPUT,
-                "policy: keep.%zu.prefix: cannot be a pattern or a URL; write "
-                "how the names begin, such as \"front-\", or \"\" for all",
-                i);
+                "%s.%zu.prefix: cannot match, because it is compared "
+                "with what follows the device's own prefix; write "
+                "\"%s\"",
+                list, i, prefix + needless);
         }
         i++;
     }
     return 0;
 }
+
+int pattern_warnings_validate(const struct json_node *policy,
+                              const struct json_node *settings, struct err *err)
+{
+    int rc = validate_rules(policy, "keep", settings, err);
+
+    return rc != 0 ? rc : validate_rules(policy, "gather", settings, err);
+}
+
+/* ---- keep rules that can match ---- */
 
 static bool begins_with_folder(const char *prefix, const char *folder)
 {
@@ -88,9 +110,6 @@ static bool begins_with_folder(const char *prefix, const char *folder)
 static const char *needless_start(const char *prefix, const char *name,
                                   const struct json_node *settings)
 {
-    if (*prefix == '/') {
-        return "a slash";
-    }
     if (begins_with_folder(prefix, json_text_or(settings, "bucket", ""))) {
         return "the bucket's name";
     }

@@ -22,6 +22,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/policy_notices.h"
+#include "gateway/admin/buckets/redact_names.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
@@ -623,6 +624,10 @@ int admin_policy_put(struct request *r, struct err *err)
     if (store_policy_read(text->data, text->len, &policy, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "policy");
     }
+    if (redact_names_validate_bucket(policy, err) != 0) {
+        store_policy_free(policy);
+        return err_wrap(err, ERR_BAD_INPUT, "policy");
+    }
     rc = meta_bucket_get(r->store->meta, policy->bucket, &bucket, err);
     if (rc == 0 && admin_boolean(r, "dry-run")) {
         rc = dry_run(r, &bucket, policy, err);
@@ -641,7 +646,8 @@ static int judge_new(struct request *r, const struct meta_bucket *b,
                      const struct store_policy *policy, struct err *err)
 {
     const struct store_rule *weakened = store_policy_weakens(old, policy);
-    int rc = is_inside(r, policy) ? 0 : ADMIN_REPLIED;
+    int rc = is_inside(r, policy) ? redact_names_validate_bucket(policy, err)
+                                  : ADMIN_REPLIED;
 
     if (rc == 0 && weakened != NULL) {
         r->rule = AUDIT_BY_LOCK;

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "gateway/access/s3_access.h"
-#include "gateway/admin/buckets/redact_warnings.h"
+#include "gateway/admin/buckets/redact_names.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/objects/meta_cursor.h"
@@ -313,7 +313,7 @@ void policy_warnings(const struct store_policy *old,
     if (new->redact != NULL) {
         struct json_tree *names = json_tree_of(new->redact);
 
-        redact_warnings_add(lines, json_tree_root(names));
+        redact_names_warn(lines, json_tree_root(names));
         json_tree_free(names);
     }
     if (store_policy_weakens(new, old) != NULL) { /* there is no way back */

@@ -295,9 +295,6 @@ int admin_device_move(struct request *r, struct err *err)
     if (rc == 0) {
         rc = device_policy_renew(r, d.name, &ended, err);
     }
-    if (rc == 0) {
-        admin_device_warn_of_redaction(r, d.name, change.group);
-    }
     ended_finish(&ended, r->json);
     meta_device_group_free(&group);
     meta_device_free(&d);

@@ -12,10 +12,9 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "fleet/ended.h"
-#include "fleet/former_policy.h"
 #include "fleet/policy_units.h"
 #include "gateway/admin/admin.h"
-#include "gateway/admin/buckets/redact_warnings.h"
+#include "gateway/admin/buckets/redact_names.h"
 #include "gateway/admin/devices/admin_devices.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
@@ -28,8 +27,6 @@
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
 #include "meta/tables/devices/meta_kept.h"
-
-#define NAMED_MAX 20 /* devices in a notice */
 
 static int set_for_device(struct request *r, const char *name,
                           const struct device_change *change, struct err *err)
@@ -110,84 +107,6 @@ static int change_group(struct request *r, const struct meta_device_group *old,
     return rc;
 }
 
-static bool hides_redaction(const struct meta_device *d,
-                            const struct json_node *group)
-{
-    struct json_tree *settings = json_tree_of(d->settings);
-    bool hides = former_policy_hides(
-        json_text_or(json_tree_root(settings), "policy.document", ""), group);
-
-    json_tree_free(settings);
-    return hides;
-}
-
-static void tell_of_hidden_redaction(struct request *r, const char *names)
-{
-    notices_add(r,
-                "these devices have a policy of their own that hides a "
-                "part of the group's redact, and so deliver what it names: %s; "
-                "extend each one's lists with godwit edge policy DEVICE "
-                "--merge FILE, or drop all its own fields with godwit edge "
-                "policy DEVICE clear",
-                names);
-}
-
-void admin_device_warn_of_redaction(struct request *r, const char *name,
-                                    const char *group)
-{
-    struct meta_device_group g = {.policy = NULL};
-    struct meta_device d = {.policy = NULL};
-    struct err why = {{0}};
-
-    if (group != NULL && *group != '\0' &&
-        meta_device_group_get(r->store->meta, group, &g, &why) == 0 &&
-        meta_device_get(r->store->meta, name, &d, &why) == 0) {
-        struct json_tree *policy = json_tree_of(g.policy);
-
-        if (hides_redaction(&d, json_tree_root(policy))) {
-            tell_of_hidden_redaction(r, name);
-        }
-        json_tree_free(policy);
-    }
-    meta_device_free(&d);
-    meta_device_group_free(&g);
-}
-
-/* A device's own list replaces its group's. The operator may know nothing of
- * it, because a device that comes from another store brings its own. */
-static void warn_of_own_redactions(struct request *r, const char *name)
-{
-    struct meta_device_group group = {.policy = NULL};
-    struct json_tree *policy = NULL;
-    struct buf names = {0};
-    struct err why = {{0}};
-    struct device_walk walk = device_walk(r->store->meta, &why);
-    const struct meta_device *d;
-    size_t count = 0;
-
-    if (meta_device_group_get(r->store->meta, name, &group, &why) == 0) {
-        policy = json_tree_of(group.policy);
-    }
-    while (json_at(json_tree_root(policy), "redact") != NULL &&
-           (d = device_walk_next(&walk)) != NULL) {
-        if (device_setting_is(d, "group", name) &&
-            hides_redaction(d, json_tree_root(policy)) &&
-            ++count <= NAMED_MAX) {
-            buf_printf(&names, "%s%s", count > 1 ? ", " : "", d->name);
-        }
-    }
-    (void)device_walk_close(&walk); /* The change has succeeded. */
-    if (count > NAMED_MAX) {
-        buf_printf(&names, " and %zu more", count - NAMED_MAX);
-    }
-    if (count > 0) {
-        tell_of_hidden_redaction(r, (const char *)names.data);
-    }
-    buf_free(&names);
-    json_tree_free(policy);
-    meta_device_group_free(&group);
-}
-
 static int set_for_group(struct request *r, const char *name,
                          const struct device_change *change, struct err *err)
 {
@@ -205,9 +124,6 @@ static int set_for_group(struct request *r, const char *name,
     }
     if (rc == 0) {
         rc = spread(r, name, &renewal, err);
-    }
-    if (rc == 0) {
-        warn_of_own_redactions(r, name);
     }
     return rc;
 }
@@ -298,6 +214,59 @@ static void warn_of_keep(struct request *r, const struct json_node *given)
     notices_take_lines(r, &lines);
 }
 
+static int validate_for(const struct meta_device *d,
+                        const struct json_node *given, struct err *err)
+{
+    struct json_tree *settings = json_tree_of(d->settings);
+    int rc = pattern_warnings_validate(given, json_tree_root(settings), err);
+
+    json_tree_free(settings);
+    return rc;
+}
+
+/* Validates the prefixes of @given for each device that it is meant for. */
+static int validate_prefixes(struct request *r, const struct json_node *given,
+                             struct err *err)
+{
+    const char *name = request_param(r, "name");
+    const char *group = request_param(r, "group");
+    const struct meta_device *d;
+    int rc = pattern_warnings_validate(given, nullptr, err);
+
+    if (rc != 0 || (json_at(given, "keep") == nullptr &&
+                    json_at(given, "gather") == nullptr)) {
+        return rc;
+    }
+    if (name != nullptr) {
+        struct meta_device one = {.policy = nullptr};
+
+        rc = admin_device_find(r, name, &one, err);
+        rc = rc != 0 ? rc : validate_for(&one, given, err);
+        meta_device_free(&one);
+        return rc;
+    }
+    struct device_walk walk = device_walk(r->store->meta, err);
+
+    while (rc == 0 && (d = device_walk_next(&walk)) != nullptr) {
+        if (group == nullptr || device_setting_is(d, "group", group)) {
+            rc = validate_for(d, given, err);
+        }
+    }
+    int closed = device_walk_close(&walk);
+
+    return rc != 0 ? rc : closed;
+}
+
+/* Refuses the names and prefixes of @given that cannot match. */
+static int validate_given(struct request *r, const struct json_node *given,
+                          struct err *err)
+{
+    int rc = redact_names_validate(json_at(given, "redact"), err);
+
+    rc = rc != 0 ? rc : validate_prefixes(r, given, err);
+    return rc == ERR_BAD_INPUT ? err_wrap(err, rc, "policy") : rc;
+}
+
 int admin_device_policy(struct request *r, struct err *err)
 {
     struct ended ended = {.fields = NULL};
@@ -325,17 +294,16 @@ int admin_device_policy(struct request *r, struct err *err)
                                  r->document.len, err);
     }
     if (rc == 0) {
-        rc = pattern_warnings_refuse_keep(given, err);
+        rc = validate_given(r, given, err);
     }
     if (rc == 0) {
-        redact_warnings_add(&lines, json_at(given, "redact"));
+        redact_names_warn(&lines, json_at(given, "redact"));
         rc = set_for_target(r, &change, err);
     }
     if (rc == 0 &&
         (json_at(given, "keep") != NULL || json_at(given, "gather") != NULL)) {
         warn_of_keep(r, given);
     }
-    pattern_warnings_policy(given, &lines);
     notices_take_lines(r, &lines);
     ended_finish(&ended, r->json);
     json_tree_free(tree);

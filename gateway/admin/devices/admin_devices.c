@@ -345,7 +345,6 @@ static int add_device(struct request *r, const struct asked *a,
         rc = device_policy_renew(r, a->name, a->ended, err);
     }
     if (rc == 0) {
-        admin_device_warn_of_redaction(r, a->name, a->group);
         admin_device_code_json(r->json, a->name, &code,
                                r->time_ms + a->expires_ms, enrolled);
     }

@@ -26,10 +26,6 @@ int admin_device_find(struct request *r, const char *name,
                       struct meta_device *out, struct err *err);
 int admin_device_group_find(struct request *r, const char *name,
                             struct meta_device_group *out, struct err *err);
-/* Call once the device @name has joined @group, which may be NULL or "". Warns
- * if its own policy keeps the group's redaction from it. */
-void admin_device_warn_of_redaction(struct request *r, const char *name,
-                                    const char *group);
 /* Draws a new enrolment code, and gives the hash that the catalogue keeps. A
  * code names the CA that the device is to trust, so it returns ERR_PRECONDITION
  * if this server has none. */

@@ -205,6 +205,15 @@ int meta_device_group_get(struct meta *m, const char *name,
         meta_query(m, err, SQL(GROUPS " WHERE name = ?1", STRING(name))), out);
 }
 
+int meta_device_group_local(struct meta *m, const char *name,
+                            struct meta_device_group *out, struct err *err)
+{
+    struct query q = meta_query_as(
+        m, READ_LOCAL, err, SQL(GROUPS " WHERE name = ?1", STRING(name)));
+
+    return read_group(q, out);
+}
+
 int meta_device_group_by_code(struct meta *m,
                               const uint8_t code_hash[META_CODE_HASH],
                               struct meta_device_group *out, struct err *err)

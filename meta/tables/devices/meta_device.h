@@ -83,10 +83,13 @@ struct meta_device_group {
     uint64_t code_expires_ms;
     uint64_t code_uses; /* how many more devices the code may enrol */
 };
-/* These two functions get a group of devices, by its name or by the hash of its
- * enrolment code. Both return ERR_NOT_FOUND if there is no such group. */
+/* These functions get a group of devices, by its name or by the hash of its
+ * enrolment code. They return ERR_NOT_FOUND if there is no such group. */
 int meta_device_group_get(struct meta *m, const char *name,
                           struct meta_device_group *out, struct err *err);
+[[nodiscard]] int meta_device_group_local(struct meta *m, const char *name,
+                                          struct meta_device_group *out,
+                                          struct err *err);
 int meta_device_group_by_code(struct meta *m,
                               const uint8_t code_hash[META_CODE_HASH],
                               struct meta_device_group *out, struct err *err);

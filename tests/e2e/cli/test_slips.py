@@ -30,11 +30,11 @@ def test_what_is_meant_gets_no_warning(tmp_path):
     assert agent_says(tmp_path, "redact-metadata = serial") == agent_says(tmp_path, "")
 
 
-def test_a_list_in_one_name_of_a_bucket_s_policy_is_named(tmp_path):
+def test_a_list_in_one_name_of_a_bucket_s_policy_is_refused(tmp_path):
     file = tmp_path / "policy.json"
     file.write_text(json.dumps({"version": 1, "bucket": "abc", "redact": {"json": ["gps, name"]}, "rules": []}))
     done = run_godwit("policy", "check", str(file))
-    assert done.returncode == 0 and 'redact.json has "gps, name"' in done.stderr
+    assert done.returncode != 0 and 'write "gps", "name"' in done.stderr
 
 
 def test_the_last_value_of_an_option_counts_with_a_warning(server, tmp_path):

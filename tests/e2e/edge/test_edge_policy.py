@@ -375,7 +375,7 @@ def test_what_the_bucket_wants_left_out_is_too(device, store, tmp_path):
         body, o = device.read("a")
         assert body == b'{"t":1}' and "serial" not in o["Metadata"]
         edge_device.enrolment_code(store, "fresh", "sensors")
-        assert b'fresh: the policy of the device\'s bucket also redacts {"metadata"' in edge(
+        assert b'fresh: the device\'s bucket or group also redacts {"metadata"' in edge(
             store, "fresh", "show").stdout
         store.cli("edge", "remove", "fresh", "--ca", store.tls_ca)
     finally:

@@ -34,6 +34,13 @@ def policy(store, name):
     return json.loads(settings(store, name)["policy"]["document"])["policy"]
 
 
+def redacted(store, name):
+    """The JSON members and the word for unreadable content, as an agent of any release reads them."""
+    document = json.loads(settings(store, name)["policy"]["document"])
+    own, added = document["policy"].get("redact", {}), document.get("redact", {})
+    return {*own.get("json", []), *added.get("json", []), added.get("unreadable", own.get("unreadable"))} - {None}
+
+
 def alarm(store, name):
     return damage.alarms(mistakes.status(store)).get(name, "")
 
@@ -50,7 +57,7 @@ def test_a_merge_keeps_the_rest_and_the_group(store):
     edge(store, "policy odd --set", {"zstd": True})
     assert edge(store, "policy --all --merge", {"rate": "64K"}) == ""
     assert (policy(store, "van"), policy(store, "odd")) == ({**GPS, "rate": "64K"}, {"zstd": True, "rate": "64K"})
-    assert "names: odd;" in edge(store, "policy --group vans --merge", {"redact": {"metadata": ["serial"]}, "rate": "1K"})
+    edge(store, "policy --group vans --merge", {"redact": {"metadata": ["serial"]}, "rate": "1K"})
     edge(store, "enroll van --group vans")
     both = {"redact": {"json": ["gps"], "metadata": ["serial"]}}
     assert policy(store, "van") == {**both, "rate": "64K"}
@@ -76,40 +83,43 @@ def test_merges_at_the_same_time_lose_nothing(store):
 def test_every_way_to_end_redaction_says_so(store):
     edge(store, f"group plain {TERMS}")
     for i, (line, document) in enumerate([
-            ("policy {d} --set", {"rate": 1}), ("policy --all --set", {"rate": 1}), ("policy --group {g} --set", {"rate": 1}),
-            ("policy {d} --merge", {"redact": {"json": ["other"]}}), ("policy --group {g} --merge", {"redact": None}),
+            ("policy --group {g} --set", {"rate": 1}), ("policy --group {g} --merge", {"redact": None}),
             ("policy --group {g} clear", None), ("move {d}", None), ("enroll {d} --group plain", None)]):
         redacting_group(store, f"g{i}", f"d{i}")
         said = edge(store, line.format(d=f"d{i}", g=f"g{i}"), document)
         assert 'redact.json = "gps" for' in said and f"d{i}" in said, line
-        assert "gps" not in str(policy(store, f"d{i}"))
+        assert "gps" not in redacted(store, f"d{i}")
 
 
-def test_a_group_names_the_members_whose_own_redaction_hides_its_own(store):
-    redacting_group(store, "cabs", "follows", "narrow", "wide", "alone", "lax")
-    edge(store, "policy narrow --merge", GPS)
-    edge(store, "policy wide --merge", {"redact": {"json": ["gps", "face", "plate"]}})
-    edge(store, "policy alone --set", GPS)
-    edge(store, "policy lax --merge", {"redact": {"unreadable": "seal"}})
-    more = {"redact": {"json": ["gps", "face"], "unreadable": "refuse"}}
-    for how in "--merge", "--set":
-        said = edge(store, f"policy --group cabs {how}", more)
-        assert "deliver what it names: alone, lax, narrow;" in said and "godwit edge policy DEVICE clear" in said
-    edge(store, "policy narrow --merge", more)
-    for name in "alone", "lax":
-        edge(store, f"policy {name} clear")
-    assert edge(store, "policy --group cabs --merge", more) == ""
+def test_no_policy_of_a_device_hides_the_redaction_of_its_group(store):
+    own = {"alone": ("--set", {"rate": "1K"}), "other": ("--merge", {"redact": {"json": ["plate"]}}),
+           "none": ("--merge", {"redact": None, "zstd": True}), "lax": ("--merge", {"redact": {"unreadable": "seal"}})}
+    redacting_group(store, "cabs", *own)
+    for name, (how, document) in own.items():
+        assert "gps" not in edge(store, f"policy {name} {how}", document)
+        assert "gps" in redacted(store, name)
+    edge(store, "policy --group cabs --merge", {"redact": {"json": ["gps", "face"], "unreadable": "refuse"}})
+    for name in own:
+        assert redacted(store, name) - {"plate"} == {"gps", "face", "refuse"}
+    assert "plate" in redacted(store, "other") and policy(store, "alone") == {"rate": "1K"}
+    assert 'redact.json = "gps"' in edge(store, "move alone")
+    assert redacted(store, "alone") == set()
+    edge(store, "move alone --group cabs")
+    assert redacted(store, "alone") == {"gps", "face", "refuse"}
 
 
-def test_a_device_that_joins_a_group_without_getting_its_redaction_is_named(store):
-    redacting_group(store, "trams")
-    for verb in "move", "enroll":
-        for how in "set", "merge":
-            name = f"{verb}-{how}"
-            edge(store, f"enroll {name} {TERMS}")
-            edge(store, f"policy {name} --{how}", {"rate": "32K"})
-            said = edge(store, f"{verb} {name} --group trams")
-            assert (f"deliver what it names: {name};" in said) == ("redact" not in policy(store, name)) == (how == "set")
+def test_a_name_that_cannot_match_is_refused_with_its_spelling(store):
+    edge(store, f"enroll typo {TERMS}")
+    for name, right in [("$.gps", '"gps"'), ("gps, speed", '"gps", "speed"'), ("/fields/gps", '"fields.gps"'),
+                        ("trips[*].gps", '"trips.gps"'), ("$['a']['b']", '"a.b"'), ("'gps'", '"gps"'), ("gps ", '"gps"'),
+                        ("*.gps", '"gps"'), ("*", "each name in full")]:
+        assert f"write {right}" in edge(store, "policy typo --merge", {"redact": {"json": [name]}}, ok=False)
+    assert 'write "a", "b"' in edge(store, "policy typo --set", {"redact": {"metadata": ["a b"]}}, ok=False)
+    rules = json.dumps({"version": 1, "bucket": "sensors", "redact": {"json": ["$.gps"]}}).encode()
+    answer = store.raw().request("POST", path="/-/policy", body=rules)
+    assert answer.status == 400 and b"cannot match" in answer.body
+    assert edge(store, "policy typo --set", {"redact": {"json": ["$oid", "fields.gps", "@timestamp"]}}) == ""
+    assert "as one member's name" in edge(store, "policy typo --set", {"redact": {"json": ["First Name", "km/h"]}})
 
 
 def test_terms_are_merged_or_say_what_they_end(store):
@@ -183,12 +193,13 @@ def test_nested_members_are_redacted(make_device):
     assert device.read("a")[0] == b'{"gps":1,"fields":{"celsius":3}}'
 
 
-def test_a_prefix_that_looks_like_a_pattern_gets_a_warning(store):
+def test_a_prefix_that_looks_like_a_pattern_is_named(store):
     assert "--prefix is no pattern" in edge(store, f"enroll hall {TERMS} --prefix hall/#")
-    rules = [{"prefix": prefix, "wait": "1h"} for prefix in ("temp/#", "a/+/b", "temp*", "c++/", "temp/")]
-    for option in "--set", "--merge":
-        said = edge(store, f"policy hall {option}", {"gather": rules})
-        assert [f"gather.{i}.prefix is no pattern" in said for i in range(5)] == [True] * 3 + [False] * 2
+    for option, prefix, right in ("--set", "temp/#", "temp/"), ("--merge", "a/+/b", "a/"), ("--set", "temp*", "temp"):
+        said = edge(store, f"policy hall {option}", {"gather": [{"prefix": prefix, "wait": "1h"}]}, ok=False)
+        assert f'gather.0.prefix: cannot be a pattern; write how the names begin: "{right}"' in said
+    assert "cannot be a pattern" in edge(store, f"enroll yard {TERMS} --gather temp/#", ok=False)
+    edge(store, "policy hall --set", {"gather": [{"prefix": prefix, "wait": "1h"} for prefix in ("c++/", "/topic/")]})
 
 
 def test_enrolment_warns_of_overlapping_prefixes(store):

@@ -22,11 +22,12 @@ def make_group(store, name):
 
 def test_mistaken_prefixes_are_named(store, tmp_path):
     make_group(store, "cars")
-    assert b"begins with a slash" in edge(store, "--group", "cars", given=rule("/front-")).stderr
     store.cli("edge", "enroll", "car7", "--group", "cars", "--data", store.data)
     for target in ["--group", "cars"], ["car7"]:
         for prefix, refused, why in [("front-*", True, b"a pattern"), ("s3://sensors/car7/", True, b"a URL"),
-                                     ("sensors/car7/front-", False, b"bucket's name"),
+                                     ("/front-", True, b'write "front-"'), ("cars/car7/front-", True, b'write "front-"'),
+                                     ("sensors/cars/car7/front-", True, b'write "front-"'),
+                                     ("sensors/front-", False, b"bucket's name"),
                                      ("car7/front-", False, b"device's name")]:
             said = edge(store, *target, given=rule(prefix))
             assert bool(said.returncode) == refused and why in said.stderr, said
