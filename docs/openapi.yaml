@@ -605,7 +605,7 @@ paths:
                   ec: {type: string, description: "As it was set for the bucket, or default"}
                   compression: {type: string, description: "Likewise"}
                   settings: {type: object, description: "The bucket's versioning, object-lock, encryption, cors, lifecycle and publicAccessBlock as S3's documents, or empty; and an empty acl unless that is public"}
-                  unknown_principals: {type: array, items: {type: object, required: [user, warning]}, description: "Those in bucket_policy that name nobody; user is who would have that ARN in root's account, or empty"}
+                  unknown_principals: {type: array, items: {type: object, required: [user, warning]}, description: "Those in bucket_policy that name nobody; user is who would have that ARN in root's account, or empty; denied is true in a new Deny"}
                   changes: {type: string, description: "A line for each of the user's keys that is added or changed"}
                   warnings: {type: string, description: "A line for each thing about the user that stays as it is"}
         "400": {$ref: "#/components/responses/Error"}
@@ -2468,12 +2468,11 @@ components:
             count: {type: integer}
             names: {type: string, description: "The first 20, separated by commas"}
         access_advice: {type: array, items: {type: string}, description: "About public buckets that hide the uploads of other accounts, and imported policies that mc cannot detach"}
-        idle_denials: {type: array, description: "Stored Denies with an action, key or ARN that never occurs. The last line may count those left out", items: {type: string}}
+        idle_denials: {type: array, description: "The mistakes in stored policies for which a new policy is refused. The last line may count those left out", items: {type: string}}
         deny_gaps:
           type: object
-          description: Stored Denies that a request can get around. The last line of a list may count those left out
+          description: Stored Denies that a request can get around. The last line may count those left out
           properties:
-            grants: {type: array, description: "By grant headers in place of x-amz-acl", items: {type: string}}
             versions: {type: array, description: "By naming a version", items: {type: string}}
         limit_warnings_omitted: {type: integer, description: "How many more there are, if any; /-/usage has all"}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}

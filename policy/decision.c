@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/check.h"
 #include "base/text.h"
 #include "policy/acl.h"
 #include "policy/store_policy.h"
@@ -121,8 +122,10 @@ bool decision_gives_rights(const char *action)
 
 /* ---- policies ---- */
 
-static struct iam_verdict ask(const struct question *q,
-                              const struct iam_policy *policy)
+/* @spelt_len is as in struct iam_request. */
+static struct iam_verdict ask_spelt(const struct question *q,
+                                    const struct iam_policy *policy,
+                                    size_t spelt_len)
 {
     struct iam_request request;
     char action[ACTION_MAX];
@@ -136,7 +139,14 @@ static struct iam_verdict ask(const struct question *q,
     request.action = action;
     request.member = q->who->member;
     request.unbacked = q->who->member && q->identity.effect != IAM_ALLOW;
+    request.spelt_len = spelt_len;
     return iam_explain(policy, &request);
+}
+
+static struct iam_verdict ask(const struct question *q,
+                              const struct iam_policy *policy)
+{
+    return ask_spelt(q, policy, 0);
 }
 
 /* Asks all policies, and leaves in @q what can grant. Returns true, and sets
@@ -192,17 +202,26 @@ static struct decision as_owner(const struct question *q)
 
 /* ---- buckets and objects ---- */
 
+/* A member of root's account can be a grantee itself. It gets a grant to its
+ * account only if its own policy allows the request. */
 static bool acl_gives(const struct question *q, const struct acl *acl,
                       unsigned permission)
 {
     const struct decision_principal *who = q->who;
-    const char *grantee =
-        who->member && !who->confined ? who->name : who->owner;
+    const bool is_grantee = who->member && !who->confined;
+    const bool ignores_public = (q->what->block & ACCESS_IGNORE_ACLS) != 0;
+    unsigned given = 0;
 
-    return permission != 0 && q->what->acl != NULL &&
-           (acl_permissions(acl, grantee,
-                            (q->what->block & ACCESS_IGNORE_ACLS) != 0) &
-            permission) != 0;
+    if (permission == 0 || q->what->acl == nullptr) {
+        return false;
+    }
+    if (is_grantee) {
+        given |= acl_permissions(acl, who->name, ignores_public);
+    }
+    if (!is_grantee || q->identity.effect == IAM_ALLOW) {
+        given |= acl_permissions(acl, who->owner, ignores_public);
+    }
+    return (given & permission) != 0;
 }
 
 /* What the bucket's owner grants, by ownership, its policy or its ACL. */
@@ -261,10 +280,28 @@ static bool is_denied_by_bucket(const struct question *q)
     return q->resource.effect == IAM_DENY || q->what->unreadable;
 }
 
+/* Returns the statement by which the principal needs no grant from the bucket.
+ * A wildcard for the bucket's name does not reach into a tenant's account. */
+static struct iam_verdict overriding(const struct question *q)
+{
+    const char *bucket = q->what->tenants_bucket;
+
+    if (q->who->confined) {
+        return (struct iam_verdict){.effect = IAM_NOTHING};
+    }
+    if (bucket == nullptr || q->identity.effect != IAM_ALLOW) {
+        return q->identity;
+    }
+    CHECK(bucket[0] != '\0');
+    return ask_spelt(q, q->who->identity,
+                     strlen("arn:aws:s3:::") + strlen(bucket));
+}
+
 static struct decision on_s3(struct question *q, struct needs need)
 {
     const struct decision_principal *who = q->who;
     bool own = belongs_to(who, q->what->owner);
+    struct iam_verdict v;
     struct decision d;
 
     if (is_restricted(q, &d)) {
@@ -275,8 +312,12 @@ static struct decision on_s3(struct question *q, struct needs need)
                    ? as_owner(q)
                    : refuse(DECISION_BY_BUCKET_POLICY, q->resource.statement);
     }
-    if (who->root || (!who->confined && q->identity.effect == IAM_ALLOW)) {
+    if (who->root) {
         return as_owner(q);
+    }
+    v = overriding(q);
+    if (v.effect == IAM_ALLOW) {
+        return allow(DECISION_BY_IDENTITY_POLICY, v.statement);
     }
     d = by_bucket(q, need.of_bucket);
     if (who->member && who->confined && q->identity.effect != IAM_ALLOW &&
@@ -291,7 +332,8 @@ static struct decision on_s3(struct question *q, struct needs need)
                : d;
 }
 
-/* Whoever lets an object or bucket be made may be silent about its ACL. */
+/* Whoever lets a bucket or an unshared object be made may be silent about its
+ * ACL. */
 static struct decision on_new_acl(struct question *q)
 {
     struct decision d;
@@ -322,7 +364,7 @@ static struct decision on_bucket(struct question *q,
     bool below = q->context != NULL && q->context->all_keys;
     struct decision d;
 
-    if (action->with_upload &&
+    if (action->with_upload && !action->shares &&
         (is_action(q, "s3:PutObjectAcl") || is_action(q, "s3:PutBucketAcl"))) {
         return on_new_acl(q);
     }

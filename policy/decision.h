@@ -51,6 +51,8 @@ struct decision_resource {
     enum decision_kind kind;
     /* The owner of the bucket or role. NULL if the bucket is not known. */
     const char *owner;
+    /* The bucket's name if a tenant owns it, or else NULL. */
+    const char *tenants_bucket;
     const struct iam_policy *policy; /* bucket or trust policy, or NULL */
     bool unreadable;                 /* there is one that cannot be parsed */
     bool policy_public;
@@ -66,6 +68,9 @@ struct decision_action {
     const char *name; /* such as "s3:GetObject" */
     /* It comes with an upload or a new bucket, as a header. */
     bool with_upload;
+    /* The ACL that comes with an upload grants something to others than the
+     * owners of the object and the bucket. */
+    bool shares;
     /* The principal gets the object's bytes, and not only its metadata. */
     bool opens;
 };

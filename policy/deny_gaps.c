@@ -11,7 +11,6 @@
 #include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/acl.h"
 #include "policy/action_keys.h"
 #include "policy/condition.h"
 #include "policy/iam_scope.h"
@@ -37,29 +36,6 @@ static const struct {
     {"s3:PutObjectAcl", "s3:PutObjectVersionAcl", NULL},
 };
 
-static const struct {
-    const char *action;
-    const char *also; /* a request with an ACL needs this one too */
-    bool on_bucket;
-} acl_actions[] = {
-    {"s3:PutObject", "s3:PutObjectAcl", false},
-    {"s3:PutObjectAcl", NULL, false},
-    {"s3:PutObjectVersionAcl", NULL, false},
-    {"s3:CreateBucket", "s3:PutBucketAcl", true},
-    {"s3:PutBucketAcl", NULL, true},
-};
-
-/* READ_ACP opens no data, and WRITE means nothing on an object. */
-static const struct grant_header {
-    const char *key;
-    bool only_on_bucket;
-} grant_headers[] = {
-    {GRANT_KEY "read", false},
-    {GRANT_KEY "write", true},
-    {GRANT_KEY "write-acp", false},
-    {GRANT_KEY "full-control", false},
-};
-
 struct search {
     const struct json_node *statements;
     const struct json_node *deny; /* the statement that is being examined */
@@ -68,8 +44,7 @@ struct search {
 
 /* A request that may get around the Deny. */
 struct bypass {
-    const char *action,
-        *also;               /* a Deny of either stops it; @also may be NULL */
+    const char *action;
     const char *key, *value; /* its one ACL header, or NULL */
 };
 
@@ -235,8 +210,7 @@ static bool includes_action(struct search *s, const struct json_node *other,
     if (list == NULL || !may_compare(s, list->count)) {
         return false;
     }
-    return iam_scope_has_action(other, b->action) ||
-           (b->also != NULL && iam_scope_has_action(other, b->also));
+    return iam_scope_has_action(other, b->action);
 }
 
 static bool is_denied_on(struct search *s, const struct bypass *b,
@@ -319,70 +293,17 @@ static void find_open_versions(struct search *s, struct buf *names)
     }
 }
 
-/* A Deny of one exact spelling of the header stops nobody, so two are tried. */
-static bool can_grant(struct search *s, const struct grant_header *header,
-                      enum acl_grantee group)
+static void examine(struct search *s, size_t number, deny_gap_fn *fn, void *arg)
 {
-    const char *uri = acl_group_uri(group);
-    char plain[128], quoted[128];
-
-    CHECK(uri != NULL);
-    snprintf(plain, sizeof plain, "uri=%s", uri);
-    snprintf(quoted, sizeof quoted, "uri=\"%s\"", uri);
-    for (size_t i = 0; i < COUNT(acl_actions); i++) {
-        const char *action = acl_actions[i].action, *also = acl_actions[i].also;
-        if ((header->only_on_bucket && !acl_actions[i].on_bucket) ||
-            !iam_scope_has_action(s->deny, action)) {
-            continue;
-        }
-        if (!is_denied(s, &(struct bypass){action, also, header->key, plain}) ||
-            !is_denied(s,
-                       &(struct bypass){action, also, header->key, quoted})) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void find_open_grants(struct search *s, struct buf *names)
-{
-    bool anybody = matches_acl(s->deny, CANNED_KEY, "public-read") ||
-                   matches_acl(s->deny, CANNED_KEY, "public-read-write");
-    bool signers = matches_acl(s->deny, CANNED_KEY, "authenticated-read");
-
-    /* A request cannot have both a canned ACL and grant headers. So a Deny that
-     * holds without a canned ACL also refuses grant headers. */
-    if (matches_acl(s->deny, NULL, NULL)) {
-        return;
-    }
-    for (size_t i = 0; i < COUNT(grant_headers); i++) {
-        const struct grant_header *header = &grant_headers[i];
-        if ((anybody && can_grant(s, header, ACL_ALL_USERS)) ||
-            (signers && can_grant(s, header, ACL_AUTHENTICATED_USERS))) {
-            add_name(names, header->key);
-        }
-    }
-}
-
-static void examine(struct search *s, size_t number, enum deny_gap kind,
-                    deny_gap_fn *fn, void *arg)
-{
-    static const char *const advice[DENY_GAP_KINDS] = {
-        [DENY_GAP_GRANTS] = "grant headers get around the Deny on " CANNED_KEY
-                            " and can make data public; add a Deny for each of",
-        [DENY_GAP_VERSIONS] =
-            "a request that names a version gets around the Deny; also deny"};
     struct buf names = {0};
 
-    if (kind == DENY_GAP_VERSIONS) {
-        find_open_versions(s, &names);
-    } else {
-        find_open_grants(s, &names);
-    }
+    find_open_versions(s, &names);
     if (names.len > 0) {
-        char *text = mem_printf("statement %zu: %s %s", number, advice[kind],
-                                (const char *)names.data);
-        fn(arg, kind, text);
+        char *text = mem_printf(
+            "statement %zu: a request that names a version "
+            "gets around the Deny; also deny %s",
+            number, (const char *)names.data);
+        fn(arg, text);
         free(text);
     }
     buf_free(&names);
@@ -403,8 +324,7 @@ void deny_gaps_find(const char *policy, deny_gap_fn *fn, void *arg)
     for (s.deny = json_tree_first(s.statements); s.deny != NULL;
          s.deny = json_tree_next(s.statements, s.deny), number++) {
         if (iam_statement_denies(s.deny)) {
-            examine(&s, number, DENY_GAP_GRANTS, fn, arg);
-            examine(&s, number, DENY_GAP_VERSIONS, fn, arg);
+            examine(&s, number, fn, arg);
         }
     }
     json_tree_free(tree);

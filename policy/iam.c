@@ -111,6 +111,14 @@ static size_t hash_all(uint32_t *out, const char *s, size_t len, size_t max)
     return n;
 }
 
+static bool is_unknown_address(const struct iam_request *q, const char *key)
+{
+    const struct iam_key *k =
+        strcmp(key, "aws:sourceip") == 0 ? condition_key(q, key) : nullptr;
+
+    return k != nullptr && strcmp(k->values[0], IAM_UNKNOWN_ADDRESS) == 0;
+}
+
 /* How many texts the @i-th key has; a->text is of the first. */
 static enum texts ask_key(struct asked *a, size_t i)
 {
@@ -124,9 +132,14 @@ static enum texts ask_key(struct asked *a, size_t i)
         }
         a->text[i] = hash;
         a->text_len[i] = len;
-        a->texts[i] = k == NULL                                     ? NONE
-                      : k->count > 1 || condition_other(a->q, text) ? MANY
-                                                                    : ONE;
+        if (k == nullptr) {
+            a->texts[i] = NONE;
+        } else if (k->count > 1 || condition_other(a->q, text) != nullptr ||
+                   is_unknown_address(a->q, k->name)) {
+            a->texts[i] = MANY;
+        } else {
+            a->texts[i] = ONE;
+        }
     }
     return a->texts[i];
 }
@@ -205,9 +218,16 @@ static bool reaches(const struct statement *s, const struct asked *a)
 {
     const struct patterns *p = &s->resources;
     bool all = a->q->all_keys != s->deny; /* it must cover all keys, or any */
+    const size_t spelt_len = s->deny ? 0 : a->q->spelt_len;
     enum pattern_reach best = PATTERN_NONE;
 
+    if (p->negated && spelt_len > 0) {
+        return false;
+    }
     for (size_t i = 0; i < p->count && best != PATTERN_ALL; i++) {
+        if (p->items[i].literal_len < spelt_len) {
+            continue;
+        }
         enum pattern_reach r =
             reach_of(&p->items[i], a, is_assumed(s, a->q) != p->negated);
         best = r > best ? r : best;
@@ -225,6 +245,9 @@ static bool holds(const struct statement *s, size_t i, struct asked *a)
 
     if (i < KNOWN_MAX && a->known[i] != NOT_YET) {
         return a->known[i] == HOLDS;
+    }
+    if (is_unknown_address(a->q, condition_key_name(c))) {
+        return s->deny;
     }
     open = is_open(a->q, condition_key_name(c));
     yes = condition_holds(c, a->q, &a->cache, value_of, (void *)a->q, &open);

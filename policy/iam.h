@@ -42,6 +42,10 @@ struct iam_policy;
  * own. An Allow with this Sid does. */
 #define IAM_SID_ANY_OWNER "GodwitAnyOwner"
 
+/* The value of aws:SourceIp for a client whose address is not known. A
+ * condition on that key then fails in an Allow, and holds in a Deny. */
+#define IAM_UNKNOWN_ADDRESS "unknown"
+
 enum iam_kind {
     IAM_IDENTITY, /* user or group policy: no Principal */
     IAM_RESOURCE, /* bucket policy: Principal in each statement */
@@ -89,6 +93,9 @@ struct iam_request {
      * Principal is the whole account then does not apply to the requester. A
      * Deny statement still does. */
     bool unbacked;
+    /* If it is not 0, an Allow applies only through a Resource that spells out
+     * this many of @resource's first bytes, with no wildcard or variable. */
+    size_t spelt_len;
     /* With one of these, @resource stands for all that begins with it. A policy
      * allows @all_keys if it allows every such resource, and @any_key if it may
      * allow one of them. */

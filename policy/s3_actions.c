@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 
-const char *s3_action_spelling(const char *name)
+const char *s3_action_name(size_t i)
 {
     static const char *const names[] = {
         "AbortMultipartUpload",
@@ -176,14 +176,19 @@ const char *s3_action_spelling(const char *name)
         "UpdateJobPriority",
         "UpdateJobStatus",
         "UpdateObjectEncryption",
-        "UpdateStorageLensGroup",
-        NULL};
+        "UpdateStorageLensGroup"};
+
+    return i < sizeof names / sizeof names[0] ? names[i] : nullptr;
+}
+
+const char *s3_action_spelling(const char *name)
+{
     size_t i = 0;
 
-    while (names[i] != NULL && !text_ieq(names[i], name)) {
+    while (s3_action_name(i) != nullptr && !text_ieq(s3_action_name(i), name)) {
         i++;
     }
-    return names[i];
+    return s3_action_name(i);
 }
 
 bool s3_action_is_known(const char *name)

@@ -7,7 +7,10 @@
 #define GODWIT_POLICY_S3_ACTIONS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
+/* Returns the @i-th action, such as "GetObject", or NULL past the last. */
+const char *s3_action_name(size_t i);
 /* @name as "GetObject", in any case. */
 bool s3_action_is_known(const char *name);
 /* Returns the action as AWS spells it, or NULL if it is not known. */

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#define WORD_MAX 40 /* longer ones get no suggestion */
+#define WORD_MAX 64 /* longer ones get no suggestion */
 
 static unsigned min3(unsigned a, unsigned b, unsigned c)
 {

@@ -150,12 +150,12 @@ static void say(struct declaration *d, struct buf *to, const char *lead,
     free(copy);
 }
 
-static void say_finding(void *arg, enum policy_lint kind, const char *text)
+/* The store refuses the grave ones. */
+static void say_finding(void *arg, const struct policy_finding *f)
 {
     struct declaration *d = arg;
 
-    (void)kind;
-    say(d, &d->warnings, "", text);
+    say(d, &d->warnings, "", f->kind == LINT_IDLE ? f->text : nullptr);
 }
 
 /* Says in what two documents differ, and returns true if they do. */
@@ -250,6 +250,10 @@ static int apply_settings(struct declaration *d, const struct bucket *b,
     answer_parse(&now);
     for (; plan.count > 0 && *name != NULL; name++) {
         new_word(d, n, now.root, *name);
+    }
+    for (size_t i = 0; i < plan.count; i++) {
+        const bool closes = strcmp(plan.steps[i].sub, "publicAccessBlock") == 0;
+        say(d, &d->changes, "", closes ? "public ACLs: ignore" : nullptr);
     }
     say(d, &d->warnings, "", plan.warnings.data);
     bucket_plan_free(&plan);
@@ -387,18 +391,34 @@ static enum public_reach reach_in(const char *bucket, const char *was)
     return now.on && !now.any_owner ? PUBLIC_OWN_OBJECTS : PUBLIC_ALL_OBJECTS;
 }
 
-/* A user that the file declares is made after the buckets. */
-static void say_unknown_principals(struct declaration *d,
-                                   const struct json_node *answer)
+/* A user that the file declares gets its policy and keys after the buckets. But
+ * it must exist before a bucket's policy can deny it anything. */
+[[nodiscard]] static int meet_principals(struct declaration *d,
+                                         const struct json_node *answer,
+                                         struct err *err)
 {
     const struct json_node *users = json_at(d->file.root, "users");
+    int rc = 0;
 
     JSON_EACH (p, answer, "unknown_principals") {
-        if (users == NULL ||
-            json_tree_member(users, json_text_or(p, "user", "")) == NULL) {
-            say(d, &d->warnings, "", json_text_or(p, "warning", ""));
+        const char *user = json_text_or(p, "user", "");
+        const char *warning = json_text_or(p, "warning", "");
+        const bool is_declared = json_tree_member(users, user) != nullptr;
+        const bool is_denied = json_is_true(p, "denied");
+        if (!is_declared && is_denied) {
+            return err_set(err, ERR_BAD_INPUT, "bucket_policy: %s", warning);
+        }
+        say(d, &d->warnings, "", is_declared ? nullptr : warning);
+        if (is_denied && d->writes) {
+            rc = answer_post(
+                d->client, "/-/apply", STRINGS("user", user, "more", ""),
+                &(struct buf){.data = (void *)"{}", .len = 2}, nullptr, err);
+        }
+        if (rc != 0) {
+            return rc;
         }
     }
+    return 0;
 }
 
 /* S3's bucket policy, with the statement of @public_read if that is on. */
@@ -422,10 +442,10 @@ static int apply_access(struct declaration *d, const struct bucket *b,
                                 (struct iam_text){next.data, next.len, NULL},
                                 &policy, err)
                  : rc;
-    if (rc == 0 && public_read == WISH_OFF && (p.read.on || p.read.otherwise)) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "public_read is off, but this policy or the bucket's ACL "
-                     "gives everyone access");
+    if (rc == 0 && public_read == WISH_OFF && (p.read.on || p.by_statement)) {
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "public_read is off, but this policy gives everyone access");
     } else if (rc == 0 &&
                differs(d, "bucket_policy ", was, (char *)next.data)) {
         say(d, &d->warnings, "",
@@ -502,7 +522,7 @@ static int apply_bucket(struct declaration *d, const struct json_node *n,
             NULL, err);
     }
     w.keeps_reach = true;
-    w.public_read = access != NULL ? WISH_KEEP : public_read;
+    w.keeps_policy = access != NULL;
     rc = rc == 0 ? apply_settings(d, &b, n, &w, err) : rc;
     if (rc == 0 && rules != NULL) {
         rc = apply_rules(d, rules, &w, now.root, err);
@@ -514,7 +534,9 @@ static int apply_bucket(struct declaration *d, const struct json_node *n,
         rc = apply_s3_rules(d, &b, &rules_json_lifecycle, n, err);
     }
     if (rc == 0 && access != NULL) {
-        say_unknown_principals(d, now.root);
+        rc = meet_principals(d, now.root, err);
+    }
+    if (rc == 0 && access != NULL) {
         rc = apply_access(d, &b, access, public_read, err);
     }
     answer_free(&now);

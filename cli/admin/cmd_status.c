@@ -343,7 +343,6 @@ static void print_warnings(const struct json_node *json)
                     "release did not record whether that is intended; choose "
                     "with godwit account kind NAME tenant|colleague\n");
     answer_print_each(json, "idle_denials?", "IDLE DENY  {}\n");
-    answer_print_each(json, "deny_gaps.grants?", "OPEN ACL   {}\n");
     answer_print_each(json, "deny_gaps.versions?", "WEAK DENY  {}\n");
     answer_print_each(json, "access_advice?", "ACCESS     {}\n");
 }

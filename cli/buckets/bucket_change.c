@@ -13,6 +13,7 @@
 #include "cli/frame/warnings.h"
 #include "client/s3_client.h"
 #include "policy/decision.h"
+#include "store/identity/access.h"
 #include "store/keys/master_keys.h"
 
 #define XMLNS " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
@@ -172,18 +173,64 @@ static struct buf *add_step(struct bucket_plan *plan, const char *sub)
     return &plan->steps[plan->count++].document;
 }
 
-/* Success says that the bucket is closed, so it needs evidence. */
-static const char *why_still_public(const struct bucket_public *now)
+static bool may_put(const struct bucket *b, const char *sub)
 {
-    if (now->read.otherwise) {
-        return "the bucket is still public, by another statement of its policy "
-               "or by its ACL";
+    const struct bucket_step step = {.sub = sub};
+
+    return bucket_step_check(b, &step, NULL) == 0;
+}
+
+/* Returns true if the store knows no public access blocks, as MinIO. */
+static bool lacks_blocks(const struct bucket *b)
+{
+    char *text = nullptr;
+    const bool lacks =
+        !b->absent &&
+        s3_client_get_document(b->client, b->name, "publicAccessBlock", &text,
+                               &(struct err){{0}}) == ERR_UNSUPPORTED;
+
+    free(text);
+    return lacks;
+}
+
+/* Any object may have a public ACL, and only the bucket's public access block
+ * voids them all. Success says that the bucket is closed, so if the block is
+ * out of reach, the plan says why it may stay open. */
+[[nodiscard]] static int plan_closing_acls(const struct bucket *b,
+                                           struct bucket_plan *plan,
+                                           struct err *err)
+{
+    static const char sub[] = "publicAccessBlock";
+    static const char *const names[] = {"BlockPublicAcls", "IgnorePublicAcls",
+                                        "BlockPublicPolicy",
+                                        "RestrictPublicBuckets"};
+    struct buf *document;
+    char *text;
+    int rc = bucket_document(b, sub, &text, err);
+    unsigned block = text != nullptr ? access_block_of(text, strlen(text)) : 0;
+
+    free(text);
+    if ((rc != 0 && rc != ERR_DENIED) || (block & ACCESS_IGNORE_ACLS) != 0) {
+        return rc;
     }
-    if (now->has_unread_acl) {
-        return "the policy no longer admits everyone, but the bucket's ACL "
-               "may, and you may not read it";
+    if (rc == ERR_DENIED || (!b->absent && !may_put(b, sub))) {
+        plan->still_public =
+            "ACLs may still admit everyone, and to void them you need "
+            "s3:GetBucketPublicAccessBlock and s3:PutBucketPublicAccessBlock";
+        return 0;
     }
-    return NULL;
+    if (block == 0 && lacks_blocks(b)) {
+        return 0;
+    }
+    block |= ACCESS_IGNORE_ACLS;
+    document = add_step(plan, sub);
+    buf_str(document, "<PublicAccessBlockConfiguration" XMLNS ">");
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        buf_printf(document, "<%s>%s</%s>", names[i],
+                   (block >> i & 1) != 0 ? "true" : "false", names[i]);
+    }
+    buf_str(document, "</PublicAccessBlockConfiguration>");
+    return 0;
 }
 
 static int plan_public(const struct bucket *b, const struct bucket_wishes *w,
@@ -217,8 +264,11 @@ static int plan_public(const struct bucket *b, const struct bucket_wishes *w,
                              add_step(plan, "policy"), err);
         buf_str(&plan->warnings, on ? BUCKET_PUBLIC_WARNING : "");
     }
-    if (rc == 0 && !on) {
-        plan->still_public = why_still_public(&now);
+    if (rc == 0 && !on && now.by_statement) {
+        plan->still_public =
+            "the bucket is still public, by another statement of its policy";
+    } else if (rc == 0 && !on && now.read.otherwise && lacks_blocks(b)) {
+        plan->still_public = "the bucket is still public, by its ACL";
     }
     free(policy);
     return rc;
@@ -293,13 +343,6 @@ static int check_suspending(const struct bucket *b, struct err *err)
                             "--versioning off: the bucket is replicated, which "
                             "needs versioning; see godwit link rm")
                   : 0;
-}
-
-static bool may_put(const struct bucket *b, const char *sub)
-{
-    const struct bucket_step step = {.sub = sub};
-
-    return bucket_step_check(b, &step, NULL) == 0;
 }
 
 static int plan_versioning(const struct bucket *b,
@@ -395,8 +438,11 @@ int bucket_plan_make(const struct bucket *b, const struct bucket_wishes *w,
 {
     int rc = 0;
 
-    if (w->public_read != WISH_KEEP) {
+    if (w->public_read != WISH_KEEP && !w->keeps_policy) {
         rc = plan_public(b, w, plan, err);
+    }
+    if (rc == 0 && w->public_read == WISH_OFF) {
+        rc = plan_closing_acls(b, plan, err);
     }
     if (rc == 0 && w->encryption != WISH_KEEP) {
         rc = plan_encryption(b, w, plan, err);

@@ -40,6 +40,7 @@ struct bucket_wishes {
      * accounts. A file is applied unattended, and an upgrade must publish
      * nothing. */
     bool keeps_reach;
+    bool keeps_policy; /* the caller writes the bucket's policy itself */
 };
 
 /* Returns ERR_BAD_INPUT for a bad value, or for options that contradict each
@@ -52,7 +53,7 @@ struct bucket_plan {
     struct bucket_step {
         const char *sub;
         struct buf document; /* empty: delete it */
-    } steps[4];
+    } steps[5];
     size_t count;
     struct buf warnings; /* lines */
     bool locks;          /* it can make objects undeletable for good */

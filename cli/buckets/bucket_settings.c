@@ -117,7 +117,7 @@ int bucket_public(const struct bucket *b, const char *policy,
                   struct bucket_public *out, struct err *err)
 {
     char *block = NULL;
-    bool by_acl = false, heeds_acl;
+    bool by_acl = false;
     int acl_rc = 0, rc = public_read_of(b->name, policy, &out->read, err);
 
     if (rc != 0) {
@@ -129,11 +129,9 @@ int bucket_public(const struct bucket *b, const char *policy,
         rc = acl_rc != 0 ? acl_rc : rc;
     }
     out->block = block != NULL ? access_block_of(block, strlen(block)) : 0;
-    heeds_acl = !(out->block & ACCESS_IGNORE_ACLS);
-    out->has_unread_acl = acl_rc != 0 && heeds_acl;
+    out->by_statement = out->read.otherwise && !(out->block & ACCESS_RESTRICT);
     out->read.otherwise =
-        (out->read.otherwise && !(out->block & ACCESS_RESTRICT)) ||
-        (by_acl && heeds_acl);
+        out->by_statement || (by_acl && !(out->block & ACCESS_IGNORE_ACLS));
     free(block);
     return rc;
 }

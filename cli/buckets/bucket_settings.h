@@ -39,7 +39,7 @@ struct bucket_lock {
 struct bucket_public {
     struct public_read read; /* @otherwise also covers the bucket's ACL */
     unsigned block;          /* of enum access_block */
-    bool has_unread_acl;     /* which the block does not make void */
+    bool by_statement;       /* @read.otherwise, without the ACL */
 };
 
 /* Sets *@out, which the caller frees, to the document @sub or to NULL. */

@@ -15,16 +15,26 @@
 
 /* ---- policies ---- */
 
-static void warn_of_finding(void *whose, enum policy_lint kind,
-                            const char *text)
+static void warn_of_any(void *whose, const struct policy_finding *f)
 {
-    (void)kind;
-    warnings_print("%s: %s", (char *)whose, text);
+    warnings_print("%s: %s", (char *)whose, f->text);
+}
+
+static void warn_of_idle(void *whose, const struct policy_finding *f)
+{
+    if (f->kind == LINT_IDLE) {
+        warn_of_any(whose, f);
+    }
 }
 
 void misspelt_policy(const char *whose, const void *p, size_t len)
 {
-    policy_lint(p, len, warn_of_finding, (void *)whose);
+    policy_lint(p, len, warn_of_idle, (void *)whose);
+}
+
+void misspelt_import(const char *whose, const void *p, size_t len)
+{
+    policy_lint(p, len, warn_of_any, (void *)whose);
 }
 
 /* ---- users ---- */

@@ -123,7 +123,7 @@ static int policy_of(const struct mover *m, enum minio_file mappings,
     const char *names = minio_export_text(mapping, "policy");
     int rc = minio_policy_join(all, names, &out->policy, &o->dropped, &o->err);
 
-    misspelt_policy(admin_is_user_name(name) ? name : "MinIO", out->policy.data,
+    misspelt_import(admin_is_user_name(name) ? name : "MinIO", out->policy.data,
                     out->policy.len);
     if (rc == 0) {
         minio_parts_describe(all, names, (char *)out->policy.data, &out->parts);
@@ -243,7 +243,7 @@ static int translate(const struct mover *m, const struct item *item,
     rc = judge_parent(m, item->user, &o->err);
     if (rc == 0 && !inherits_all(own)) {
         rc = minio_policy_rewrite(own, policy, &o->err);
-        misspelt_policy("a service account", policy->data, policy->len);
+        misspelt_import("a service account", policy->data, policy->len);
     }
     return rc;
 }

@@ -9,27 +9,28 @@
 #include "base/check.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
-#include "base/log.h"
 #include "base/mem.h"
+#include "base/names.h"
+#include "base/settings/spelling.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_actions.h"
-#include "gateway/http/dialect.h"
 #include "gateway/http/minio_api.h"
 #include "gateway/http/request.h"
 #include "policy/action_keys.h"
+#include "policy/aws_names.h"
 #include "policy/iam_check.h"
 #include "policy/iam_scope.h"
 #include "policy/iam_statement.h"
 #include "policy/pattern.h"
-#include "store/identity/minio_policy.h"
-#include "store/identity/principals.h"
+#include "policy/s3_actions.h"
+#include "store/identity/minio_actions.h"
 
 #define ACTIONS_MAX 512 /* there are about 400 rows */
 
 /* Every action that requests are judged by, in lower case, with its keys. */
 static struct {
-    char *name;
+    char *name, *spelt;
     bool has[KEY_UNKNOWN];
 } known[ACTIONS_MAX];
 static size_t known_count;
@@ -41,7 +42,8 @@ static void learn(const char *service, const char *name)
         return;
     }
     CHECK(known_count < ACTIONS_MAX);
-    name = known[known_count].name = mem_printf("%s%s", service, name);
+    known[known_count].spelt = mem_printf("%s%s", service, name);
+    name = known[known_count].name = mem_strdup(known[known_count].spelt);
     text_lower(known[known_count].name);
     for (enum action_key k = 0; k < KEY_UNKNOWN; k++) {
         known[known_count].has[k] = action_has_key(name, action_key_name(k));
@@ -108,6 +110,83 @@ static bool cover(const char *text, const struct json_node *resources,
     return any;
 }
 
+/* ---- spelling ---- */
+
+static bool is_of_service(const char *name, const char *const *services)
+{
+    while (*services != nullptr &&
+           strncasecmp(name, *services, strlen(*services)) != 0) {
+        services++;
+    }
+    return *services != nullptr;
+}
+
+/* Offers @word, which must outlive @s, whatever the case of both. */
+static void offer(struct spelling *s, const char *word)
+{
+    char *typed = mem_strdup(s->typed), *lower = mem_strdup(word);
+    struct spelling folded = {typed, s->meant, s->distance};
+
+    text_lower(typed);
+    text_lower(lower);
+    spelling_offer(&folded, lower);
+    if (folded.meant == lower) {
+        *s = (struct spelling){s->typed, word, folded.distance};
+    }
+    free(typed);
+    free(lower);
+}
+
+/* Returns true if @action, which never occurs here, exists nowhere else either.
+ * Sets *@meant to the nearest action, or to NULL. Of other services, only a
+ * slip in the service's own name can be told. */
+static bool is_misspelt_action(const char *action, const char **meant)
+{
+    struct spelling s = {.typed = action};
+
+    *meant = nullptr;
+    if (aws_names_has_action(action) ||
+        (is_of_service(action, STRINGS("s3:", "admin:")) &&
+         minio_actions_exist(action))) {
+        return false;
+    }
+    for (size_t i = 0; i < known_count; i++) {
+        offer(&s, known[i].spelt);
+    }
+    if (!is_of_service(action,
+                       STRINGS("s3:", "iam:", "sts:", "admin:", "godwit:")) &&
+        (s.meant == nullptr || s.distance > 1)) {
+        return false;
+    }
+    *meant = s.meant;
+    return true;
+}
+
+/* The same for a @key that has no row of its own. Any header can be a key, so
+ * only a near miss counts there. */
+static bool is_misspelt_key(const char *key, const char **meant)
+{
+    const size_t len = strcspn(key, "/");
+    char *row = mem_printf("%.*s%s", (int)len, key, key[len] ? "/*" : "");
+    struct spelling s = {.typed = row};
+
+    for (enum action_key k = 0; k < KEY_UNKNOWN; k++) {
+        offer(&s, k != KEY_OTHER_HEADER ? action_key_name(k) : "");
+    }
+    free(row);
+    *meant = nullptr;
+    if (aws_names_has_key(key)) {
+        return false;
+    }
+    *meant = s.meant;
+    return s.meant != nullptr ||
+           (action_key_find(key) == KEY_UNKNOWN &&
+            is_of_service(key, STRINGS("aws:", "s3:", "iam:", "sts:", "jwt:",
+                                       "ldap:", "godwit:")));
+}
+
+/* ---- statements ---- */
+
 struct statement {
     policy_lint_fn *fn;
     void *arg;
@@ -119,27 +198,101 @@ struct statement {
     const char *lacking[KEY_UNKNOWN]; /* a listed action that lacks the key */
 };
 
-static void say(const struct statement *s, enum policy_lint kind,
-                const char *what, const char *name, const char *finding,
-                const char *action)
-{
-    struct buf b = {0};
+/* It reads: the @what @name @flaw @action; write @meant. */
+struct remark {
+    enum policy_lint kind;
+    const char *what, *name, *flaw;
+    const char *action, *meant, *repeated; /* these may be NULL */
+};
 
-    buf_printf(&b, "statement %zu: the %s ", s->number, what);
-    json_write_quoted(&b, name);
-    buf_printf(&b, " %s%s%c", finding, action, '\0');
-    s->fn(s->arg, kind == LINT_IDLE && s->deny ? LINT_IDLE_DENY : kind,
-          (const char *)b.data);
-    buf_free(&b);
+static void say(const struct statement *s, struct remark m)
+{
+    [[gnu::cleanup(buf_free)]] struct buf b = {};
+
+    CHECK(m.what != nullptr && m.name != nullptr && m.flaw != nullptr);
+    buf_printf(&b, "statement %zu: the %s ", s->number, m.what);
+    json_write_quoted(&b, m.name);
+    buf_printf(&b, " %s%s", m.flaw, m.action != nullptr ? m.action : "");
+    if (m.meant != nullptr) {
+        buf_str(&b, "; write ");
+        json_write_quoted(&b, m.meant);
+    }
+    if (m.repeated != nullptr) {
+        buf_str(&b, ", or first put an object into that folder");
+    }
+    buf_char(&b, '\0');
+    s->fn(s->arg,
+          &(struct policy_finding){m.kind, (const char *)b.data, m.repeated});
+}
+
+static enum policy_lint grave_if(bool is_grave, enum policy_lint kind)
+{
+    return is_grave ? kind : LINT_IDLE;
 }
 
 static bool is_admin(const char *action)
 {
-    return strncasecmp(action, "godwit:", strlen("godwit:")) == 0;
+    return is_of_service(action, STRINGS("godwit:"));
 }
 
 /* Beside other actions, it does no harm to allow or exempt one of a service
  * that Godwit lacks, such as kms:Decrypt. */
+static void say_absent_action(const struct statement *s, const char *action,
+                              bool listed, bool alone)
+{
+    char *service = mem_printf("%.*s:*", (int)strcspn(action, ":"), action);
+    bool has[KEY_UNKNOWN] = {};
+    struct remark m = {
+        .what = "action", .name = action, .flaw = "never occurs here"};
+    const bool misspelt = is_misspelt_action(action, &m.meant);
+
+    m.kind = grave_if(misspelt && s->deny == listed, LINT_GRAVE_NAME);
+    if (misspelt || (listed && (s->deny || alone)) ||
+        cover(service, nullptr, has)) {
+        say(s, m);
+    }
+    free(service);
+}
+
+/* At AWS, S3's actions also apply to access points and the like. Their ARNs
+ * have a type, which follows an account. */
+static bool names_other_s3_resource(const struct json_node *resources)
+{
+    for (const struct json_node *n = json_tree_first(resources); n != nullptr;
+         n = json_tree_next(resources, n)) {
+        if (text_starts(n->text, "arn:aws:s3") &&
+            !text_starts(n->text, "arn:aws:s3:::") &&
+            strstr(n->text, ":accesspoint/") != nullptr) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void say_unfit(const struct statement *s, const char *action)
+{
+    const char *flaw = "applies to none of the resources";
+    const char *name = action + strcspn(action, ":");
+
+    name += *name == ':';
+    if (is_of_service(action, STRINGS("godwit:", "admin:"))) {
+        flaw = "applies to none of the resources; it needs \"*\"";
+    } else if (is_of_service(action, STRINGS("s3:"))) {
+        flaw = s3_action_is_of_objects(name)
+                   ? "applies to none of the resources; it needs "
+                     "arn:aws:s3:::BUCKET/*"
+                   : "applies to none of the resources; it needs "
+                     "arn:aws:s3:::BUCKET";
+    }
+    say(s,
+        (struct remark){
+            .kind = grave_if(s->deny && !names_other_s3_resource(s->resources),
+                             LINT_GRAVE_CLAUSE),
+            .what = "action",
+            .name = action,
+            .flaw = flaw});
+}
+
 static void check_actions(struct statement *s, const struct json_node *list,
                           bool listed)
 {
@@ -150,17 +303,12 @@ static void check_actions(struct statement *s, const struct json_node *list,
 
     for (const struct json_node *n = json_tree_first(list); n != NULL;
          n = json_tree_next(list, n)) {
-        char *service =
-            mem_printf("%.*s:*", (int)strcspn(n->text, ":"), n->text);
         bool has[KEY_UNKNOWN] = {false}, occurs = cover(n->text, NULL, has);
-        if (!occurs && ((listed && (s->deny || list->count <= 1)) ||
-                        cover(service, NULL, has))) {
-            say(s, LINT_IDLE, "action", n->text, "never occurs here", "");
-        }
-        if (occurs && cover(n->text, s->resources, has)) {
+        if (!occurs) {
+            say_absent_action(s, n->text, listed, list->count <= 1);
+        } else if (cover(n->text, s->resources, has)) {
             any_fits = true;
-        } else if (occurs &&
-                   (unfit == NULL || (!is_admin(unfit) && is_admin(n->text)))) {
+        } else if (unfit == NULL || (!is_admin(unfit) && is_admin(n->text))) {
             unfit = n->text;
         }
         for (size_t k = 0; occurs && listed && k < KEY_UNKNOWN; k++) {
@@ -168,20 +316,23 @@ static void check_actions(struct statement *s, const struct json_node *list,
             s->has[k] |= has[k];
             s->lacking[k] = has[k] ? s->lacking[k] : n->text;
         }
-        free(service);
     }
     if (list != NULL && !listed) {
         s->occurs = cover("*", NULL, s->has);
     } else if (unfit != NULL && (s->deny || !any_fits || is_admin(unfit))) {
-        say(s, LINT_IDLE, "action", unfit, "applies to none of the resources",
-            "");
+        say_unfit(s, unfit);
     }
 }
 
-/* Unless @optional, the author expects the key with each listed action. A
- * token's claims are named after its issuer's address, and a session keeps two.
- */
-static void check_key(struct statement *s, const char *key, bool optional)
+/* How a statement uses a key. */
+struct use {
+    bool optional;      /* the author does not expect it with every action */
+    bool holds_without; /* the test holds if the key has no value */
+};
+
+/* A token's claims are named after its issuer's address, and a session keeps
+ * two. AWS gives its global keys to more actions than Godwit does. */
+static void check_key(struct statement *s, const char *key, struct use use)
 {
     const char *after = key + strcspn(key, ":./");
     bool claim = *after != ':' || isdigit((uint8_t)after[1]);
@@ -189,75 +340,111 @@ static void check_key(struct statement *s, const char *key, bool optional)
                         : text_ends(key, ":sub") || text_ends(key, ":aud")
                             ? KEY_PROVIDER
                             : KEY_SESSION_NAME;
+    struct remark m = {.what = "key", .name = key, .flaw = "never occurs here"};
+    const bool misspelt = (k == KEY_UNKNOWN || k == KEY_OTHER_HEADER) &&
+                          is_misspelt_key(key, &m.meant);
 
-    if (k == KEY_UNKNOWN) {
-        say(s, LINT_IDLE, "key", key, "never occurs here", "");
-    } else if (s->occurs && (!s->has[k] || !optional) &&
+    if (misspelt || k == KEY_UNKNOWN) {
+        m.kind = grave_if(misspelt && (s->deny || use.holds_without),
+                          LINT_GRAVE_NAME);
+        say(s, m);
+    } else if (s->occurs && (!s->has[k] || !use.optional) &&
                s->lacking[k] != NULL) {
-        say(s, LINT_IDLE, "key", key, "never occurs with ", s->lacking[k]);
+        m.kind = grave_if(s->deny && !s->has[k] && !use.holds_without &&
+                              !is_of_service(key, STRINGS("aws:")),
+                          LINT_GRAVE_CLAUSE);
+        m.flaw = "never occurs with ";
+        m.action = s->lacking[k];
+        say(s, m);
     }
 }
 
-/* Returns why the resource @arn names nothing that was meant, or NULL. After a
- * wildcard or a variable, the key may have begun. */
-static const char *flaw_of_resource(const char *arn)
+/* Says if the resource @arn names nothing that was meant. After a wildcard or a
+ * variable, the key may have begun. */
+static void check_resource(const struct statement *s, const char *arn,
+                           bool protects)
 {
     static const char s3[] = "arn:aws:s3:::";
-    const char *bucket;
+    const char *at = text_starts(arn, s3) ? arn + strlen(s3) : nullptr;
+    const size_t len = at != nullptr ? strcspn(at, "/*?$") : 0;
+    struct remark m = {.kind = grave_if(protects, LINT_GRAVE_NAME),
+                       .what = "resource",
+                       .name = arn};
+    size_t end = strlen(arn);
+    char *meant = nullptr, *bucket = nullptr;
 
+    while (end > 0 && isspace((uint8_t)arn[end - 1])) {
+        end--;
+    }
     if (text_starts(arn, "arn:") && !iam_check_is_arn(arn)) {
-        return "is a malformed ARN";
+        m.flaw = "is a malformed ARN";
+    } else if (at == nullptr) {
+        return;
+    } else if (at[0] == '/' ||
+               strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789.-") < len) {
+        m.flaw = "has a name that no bucket can have";
+    } else if (arn[end] != '\0') {
+        m.flaw = "matches only keys that end in white space";
+        m.meant = meant = mem_strndup(arn, end);
+    } else if (protects && at[len] == '/' &&
+               strncmp(at, at + len + 1, len + 1) == 0) {
+        m.flaw = "has the bucket's name twice";
+        m.meant = meant = mem_printf("%s%s", s3, at + len + 1);
+        m.repeated = bucket = mem_strndup(at, len);
     }
-    if (!text_starts(arn, s3)) {
-        return NULL;
+    if (m.flaw != nullptr) {
+        say(s, m);
     }
-    bucket = arn + strlen(s3);
-    if (bucket[0] == '/' ||
-        strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789.-") <
-            strcspn(bucket, "/*?$")) {
-        return "has a name that no bucket can have";
-    }
-    if (isspace((uint8_t)arn[strlen(arn) - 1])) {
-        return "matches only keys that end in white space";
-    }
-    return NULL;
+    free(meant);
+    free(bucket);
 }
 
-/* Checks the variables in a text or a list, and with @arns the texts too. */
-static void check_texts(struct statement *s, const struct json_node *list,
-                        bool arns)
+/* A variable without a value matches nothing, so a @negated test holds. */
+static void check_variables(struct statement *s, const char *text, bool negated)
+{
+    for (const char *at = text; (at = strstr(at, "${")) != NULL;) {
+        /* As in a request, a blank before the key is a part of it. */
+        const size_t blanks = strspn(at + 2, " ");
+        char *key =
+            mem_strndup(at + 2, blanks + strcspn(at + 2 + blanks, " ,}"));
+        if (strchr(key, ':') != NULL && !s->variables) {
+            say(s, (struct remark){
+                       .kind = grave_if(s->deny != negated, LINT_GRAVE_CLAUSE),
+                       .what = "variable",
+                       .name = key,
+                       .flaw = "is plain text without the Version 2012-10-17"});
+        } else if (strchr(key, ':') != NULL) {
+            /* It may also have a default. */
+            const bool has_default = at[2 + strcspn(at + 2, ",}")] == ',';
+            check_key(s, key, (struct use){true, negated || has_default});
+        }
+        at += 2 + strlen(key);
+        free(key);
+    }
+}
+
+static void check_resources(struct statement *s, const struct json_node *list,
+                            bool listed)
 {
     for (const struct json_node *n = json_tree_first(list); n != NULL;
          n = json_tree_next(list, n)) {
-        const char *flaw = arns ? flaw_of_resource(n->text) : NULL;
-        if (flaw != NULL) {
-            say(s, LINT_IDLE, "resource", n->text, flaw, "");
-        }
-        for (const char *at = n->text; (at = strstr(at, "${")) != NULL;) {
-            /* As in a request, a blank before the key is a part of it. */
-            const size_t blanks = strspn(at + 2, " ");
-            char *key =
-                mem_strndup(at + 2, blanks + strcspn(at + 2 + blanks, " ,}"));
-            if (strchr(key, ':') != NULL && !s->variables) {
-                say(s, LINT_IDLE, "variable", key,
-                    "is plain text without the Version 2012-10-17", "");
-            } else if (strchr(key, ':') != NULL) {
-                check_key(s, key, true);
-            }
-            at += 2 + strlen(key);
-            free(key);
-        }
+        check_resource(s, n->text, s->deny == listed);
+        check_variables(s, n->text, !listed);
     }
 }
 
-/* The statement applies more widely than it seems to, so it is no idle Deny. */
-static void say_empty(const struct statement *s, const char *op)
+static void check_test(struct statement *s, const char *op,
+                       const struct json_node *test)
 {
-    struct statement wide = *s;
+    const bool negated = strstr(op, "Not") != nullptr;
+    const bool optional = text_ends(op, "IfExists") ||
+                          text_starts(op, "ForAll") || text_ieq(op, "Null");
 
-    wide.deny = false;
-    say(&wide, LINT_IDLE, "operator", op, "has no key, so it restricts nothing",
-        "");
+    check_key(s, test->name, (struct use){optional, optional || negated});
+    for (const struct json_node *n = json_tree_first(test); n != nullptr;
+         n = json_tree_next(test, n)) {
+        check_variables(s, n->text, negated);
+    }
 }
 
 static void check_statement(struct statement *s, const struct json_node *n)
@@ -268,20 +455,19 @@ static void check_statement(struct statement *s, const struct json_node *n)
     s->resources = json_tree_member(n, "Resource");
     check_actions(s, json_tree_member(n, "Action"), true);
     check_actions(s, json_tree_member(n, "NotAction"), false);
-    check_texts(s, s->resources, true);
-    check_texts(s, json_tree_member(n, "NotResource"), true);
+    check_resources(s, s->resources, true);
+    check_resources(s, json_tree_member(n, "NotResource"), false);
     for (const struct json_node *op = all != NULL ? all->first : NULL;
          op != NULL && op->name != NULL; op = op->next) {
         for (const struct json_node *k = op->first;
              k != NULL && k->name != NULL; k = k->next) {
-            check_key(s, k->name,
-                      text_ends(op->name, "IfExists") ||
-                          text_starts(op->name, "ForAll") ||
-                          text_ieq(op->name, "Null"));
-            check_texts(s, k, false);
+            check_test(s, op->name, k);
         }
         if (op->first == NULL) {
-            say_empty(s, op->name);
+            say(s,
+                (struct remark){.what = "operator",
+                                .name = op->name,
+                                .flaw = "has no key, so it restricts nothing"});
         }
     }
 }
@@ -305,53 +491,4 @@ void policy_lint(const void *p, size_t len, policy_lint_fn *fn, void *arg)
         }
         json_tree_free(tree);
     }
-}
-
-/* A name of any length must not make the reply's headers too large. */
-static void keep_first(void *out, enum policy_lint kind, const char *text)
-{
-    (void)kind;
-    if (((struct buf *)out)->len == 0) {
-        text = strlen(text) < ERR_TEXT_SIZE ? text : "a very long name";
-        text_uri_encode(out, text, strlen(text), true);
-    }
-}
-
-static void keep_first_unknown(void *out,
-                               const struct principal_unknown *unknown)
-{
-    keep_first(out, LINT_IDLE, unknown->warning);
-}
-
-void policy_lint_reply(struct request *r, const void *p, size_t len)
-{
-    struct buf text = {0};
-
-    policy_lint(p, len, keep_first, &text);
-    /* A tenant must not learn who else exists. */
-    if (r->user != NULL && !r->user->confined) {
-        struct principals all = {.store = r->store};
-        principals_check(&all, p, len, keep_first_unknown, &text);
-        principals_free(&all);
-    }
-    if (text.len > 0) {
-        reply_header_text(r, "x-godwit-warning", (const char *)text.data);
-    }
-    buf_free(&text);
-}
-
-int policy_lint_for_minio(const struct request *r,
-                          const struct json_node *policy, struct err *err)
-{
-    struct err found = {{0}};
-
-    if (dialect_is_minio(r)) {
-        return minio_policy_refuse_misspelt(policy, err);
-    }
-    if (minio_policy_refuse_misspelt(policy, &found) != 0) {
-        log_line(LOG_WARN, "a new policy has a name that may be misspelt",
-                 "err", found.text, "todo",
-                 "correct it, because a misspelt Deny denies nothing", NULL);
-    }
-    return 0;
 }

@@ -10,6 +10,7 @@
 #include "gateway/access/s3_actions.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_effect.h"
+#include "gateway/access/s3_etag.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/access/users/own_keys.h"
@@ -75,6 +76,8 @@ static bool may_with_upload(struct request *r, const struct access_bucket *b,
     bool good;
 
     q.action.with_upload = true;
+    q.action.shares = strcmp(action, "s3:PutObjectAcl") == 0 &&
+                      s3_grants_share(r, s3_target_owner(r));
     q.incidental =
         strcmp(action, "s3:PutObjectTagging") == 0 ||
         (strcmp(action, "s3:PutObjectAcl") == 0 && has_private_acl(r));
@@ -105,10 +108,23 @@ static bool is_root(const struct request *r)
     return r->user != NULL && r->user->root;
 }
 
+/* Refuses without saying who may do what. */
+static bool refuse(struct request *r)
+{
+    if (r->lacked_address) {
+        return reply_refuse(
+            r, S3_AccessDenied,
+            "Access Denied. A policy tests the client's address, which is not "
+            "known behind a proxy unless that proxy sends X-Forwarded-For and "
+            "the server names it in --trusted-proxy");
+    }
+    return reply_refuse(r, S3_AccessDenied, NULL);
+}
+
 static bool deny(struct request *r, const char *action, const char *resource)
 {
-    if (r->user == NULL) {
-        return reply_refuse(r, S3_AccessDenied, NULL);
+    if (r->user == NULL || r->lacked_address) {
+        return refuse(r);
     }
     return reply_refuse(r, S3_AccessDenied,
                         "User %.128s is not authorized to perform %s on %.256s",
@@ -214,7 +230,7 @@ static bool refuse_read(struct request *r)
                     "the may_open setting of the bucket's policy does not "
                     "allow this user to decrypt the object");
     } else {
-        reply_error(r, S3_AccessDenied, NULL);
+        refuse(r);
     }
     return false;
 }
@@ -222,8 +238,7 @@ static bool refuse_read(struct request *r)
 /* Reply, when judge_other did not give 0. */
 static bool answer(struct request *r, int rc, const struct err *err)
 {
-    return rc == ERR_DENIED ? reply_refuse(r, S3_AccessDenied, NULL)
-                            : request_ok(r, rc, err);
+    return rc == ERR_DENIED ? refuse(r) : request_ok(r, rc, err);
 }
 
 bool s3_require(struct request *r, const char *action, const char *bucket,
@@ -447,10 +462,7 @@ bool s3_may_be_told(struct request *r, const char *bucket, const char *key)
             sees_missing(r, bucket) && s3_may(r, "s3:GetObject", bucket, key);
         r->rule = good ? r->rule : rule;
     }
-    if (!good) {
-        reply_error(r, S3_AccessDenied, NULL);
-    }
-    return good && pace_request(r);
+    return good ? pace_request(r) : refuse(r);
 }
 
 bool s3_require_tagging(struct request *r, uint64_t which)
@@ -704,7 +716,8 @@ static bool judge_action(struct request *r, const char *action,
     if (action != NULL) {
         return deny_s3(r, action, r->bucket, r->key);
     }
-    return !r->permit.allow || r->permit.by_tags || pace_request(r);
+    return s3_etag_require(r) &&
+           (!r->permit.allow || r->permit.by_tags || pace_request(r));
 }
 
 /* Of an operation on a bucket or in it. */

@@ -104,8 +104,8 @@ bool s3_may_list_key(struct request *r, const char *bucket, const char *key);
 /* There is no such key, or version, in @bucket: may that be told? False: a
  * reply was made. */
 bool s3_may_be_told(struct request *r, const char *bucket, const char *key);
-/* May it set the ACL of the bucket or object that it makes? Whoever lets it be
- * made may be silent on that; a policy of the asker's own must not. False: a
+/* May it set the ACL of the bucket or object that it makes? Unless that ACL
+ * shares an object, whoever lets it be made may be silent on that. False: a
  * reply was made. */
 bool s3_require_acl(struct request *r);
 /* Returns true if the request is to be served as if it had no ACL. That is so

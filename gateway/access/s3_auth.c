@@ -445,7 +445,7 @@ static bool take_payload(struct request *r)
 /* A sub-resource in the query of which its signature says nothing, or NULL. Who
  * was given a URL to put an object could else change its retention, and who is
  * between make another operation of a request. */
-static const char *unsigned_resource(const struct request *r)
+static const char *unsigned_resource(const struct request *r, bool presigned)
 {
     const char *name;
 
@@ -462,6 +462,11 @@ static const char *unsigned_resource(const struct request *r)
     if (r->key == NULL && request_param(r, "calendar") != NULL) {
         return "calendar";
     }
+    /* mc sends this one with the listings that it signs itself. */
+    if (presigned && r->key == nullptr &&
+        request_param(r, "metadata") != nullptr) {
+        return "metadata";
+    }
     return NULL;
 }
 
@@ -470,7 +475,7 @@ static bool authenticate_v2(struct request *r, struct sigv4_request *s)
     struct sigv2_auth auth;
     struct err err = {{0}};
     enum sigv4_status status = sigv2_parse(s, &auth, &err);
-    const char *secret, *resource = unsigned_resource(r);
+    const char *secret, *resource;
     bool twice;
 
     r->by_version_2 = true;
@@ -487,6 +492,7 @@ static bool authenticate_v2(struct request *r, struct sigv4_request *s)
     if (secret == NULL) {
         return false;
     }
+    resource = unsigned_resource(r, auth.presigned);
     if (resource != NULL) {
         return reply_refuse(
             r, S3_SignatureDoesNotMatch,

@@ -4,10 +4,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "base/mem.h"
 #include "gateway/access/s3_effect.h"
-#include "gateway/access/untrusted_proxy.h"
 #include "gateway/http/request.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
@@ -45,6 +43,14 @@ bool s3_is_replica(const struct request *r)
             request_header(r, MINIO_REPLICATION) != NULL);
 }
 
+const char *s3_source_ip(const struct request *r)
+{
+    if (r->is_client_unknown) {
+        return IAM_UNKNOWN_ADDRESS;
+    }
+    return r->peer[0] != '\0' ? r->peer : nullptr;
+}
+
 static void add(struct context *c, enum action_key key, const char *name,
                 const char *value)
 {
@@ -79,7 +85,7 @@ static void add_signature(struct context *c, const struct request *r)
 /* How the request came. */
 static void add_request(struct context *c, const struct request *r)
 {
-    add(c, KEY_SOURCE_IP, "aws:sourceip", r->peer[0] != '\0' ? r->peer : NULL);
+    add(c, KEY_SOURCE_IP, "aws:sourceip", s3_source_ip(r));
     add(c, KEY_SECURE_TRANSPORT, "aws:securetransport",
         r->is_https ? "true" : "false");
     add(c, KEY_TLS_VERSION, "s3:tlsversion", r->tls_version);
@@ -161,9 +167,6 @@ static struct decision judge_in_context(const struct request *r,
     c.keys.count = c.text_count = 0;
     c.asks = asks;
     add_request(&c, r);
-    if ((asks & action_key_bit(KEY_SOURCE_IP)) != 0) {
-        untrusted_proxy_note(r, clock_mono_ms());
-    }
     if (r->existing != NULL && access_needs_tags(q)) {
         s3_values_tags(&existing, KEY_EXISTING_TAG, KEY_UNKNOWN, r->existing);
     }
@@ -205,6 +208,8 @@ struct decision s3_judge_effect(struct request *r, struct access_question *q,
     d = asks != 0 ? judge_in_context(r, q, values, asks)
                   : access_judge(r->store, q);
     r->rule = audit_rule_of(d.rule);
+    r->lacked_address |= !d.allow && r->is_client_unknown &&
+                         (asks & action_key_bit(KEY_SOURCE_IP)) != 0;
     return d;
 }
 

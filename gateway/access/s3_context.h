@@ -17,6 +17,8 @@
 struct buf;
 struct request;
 
+/* Returns the value of aws:SourceIp, which may be IAM_UNKNOWN_ADDRESS. */
+const char *s3_source_ip(const struct request *r);
 /* Fills in who asks, and when. */
 void s3_caller(const struct request *r, struct access_question *q);
 /* Decides @q for the caller of @r, and notes the rule for the audit log. The

@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "gateway/access/s3_acl.h"
 #include "gateway/access/s3_context.h"
+#include "gateway/access/s3_grants.h"
 #include "gateway/http/request.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
@@ -150,10 +151,24 @@ void s3_values_other_headers(struct buf *v, const struct request *r)
 
 /* ---- ACLs ---- */
 
+/* Implies each public canned ACL that @acl includes. */
+static void imply_canned(struct buf *v, const struct acl *acl)
+{
+    const unsigned anybody = acl_permissions(acl, nullptr, false);
+    bool signers = false;
+
+    for (size_t i = 0; i < acl->count; i++) {
+        signers |= acl->grants[i].grantee == ACL_AUTHENTICATED_USERS;
+    }
+    put(v, KEY_ACL | IMPLIED, "",
+        (anybody & ~ACL_WRITE) != 0 ? "public-read" : nullptr);
+    put(v, KEY_ACL | IMPLIED, "",
+        (anybody & ACL_WRITE) != 0 ? "public-read-write" : nullptr);
+    put(v, KEY_ACL | IMPLIED, "", signers ? "authenticated-read" : nullptr);
+}
+
 void s3_values_acl(struct buf *v, const struct acl *acl)
 {
-    unsigned anybody = acl_permissions(acl, NULL, false);
-
     for (enum action_key key = KEY_GRANT_READ; key <= KEY_GRANT_ALL; key++) {
         unsigned permission =
             s3_acl_header(action_key_name(key) + strlen("s3:"));
@@ -172,19 +187,19 @@ void s3_values_acl(struct buf *v, const struct acl *acl)
         put(v, key | IMPLIED, "", (char *)text.data);
         buf_free(&text);
     }
-    if (acl_is_public(acl)) {
-        put(v, KEY_ACL | IMPLIED, "",
-            (anybody & ACL_WRITE) != 0 ? "public-read-write"
-            : anybody != 0             ? "public-read"
-                                       : "authenticated-read");
-    }
+    imply_canned(v, acl);
 }
 
 static void add_acl(struct buf *v, const struct request *r)
 {
+    [[gnu::cleanup(acl_free)]] struct acl granted = {};
+
     s3_values_add(v, KEY_ACL, request_header(r, "x-amz-acl"));
     for (enum action_key key = KEY_GRANT_READ; key <= KEY_GRANT_ALL; key++) {
         add_headers(v, r, key);
+    }
+    if (s3_grants_by_id(r, &granted)) { /* or the operation refuses them */
+        imply_canned(v, &granted);
     }
 }
 
@@ -448,7 +463,7 @@ void s3_effect_declare(struct request *r, struct buf *attrs)
     add_asked_encryption(&v, r);
     s3_attrs_add(attrs, NO_ENCRYPTION, "true");
     for (size_t at = 0; s3_values_next(&v, &at, &value);) {
-        if (value.key != KEY_METADATA) {
+        if (value.key != KEY_METADATA && !value.implied) {
             char *name = mem_printf(S3_ATTRS_DECLARED "%s", value.name);
             s3_attrs_add(attrs, name, value.text);
             free(name);

@@ -4,9 +4,11 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/names.h"
 #include "base/s3/blank_header.h"
+#include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_acl.h"
@@ -166,28 +168,75 @@ bool s3_grants_block(const struct request *r)
     return has_grants(r) || (r->target == NULL && s3_grants_asked(r));
 }
 
-/* All x-amz-grant-*. False: a reply was made. */
-static bool take_grants(struct request *r, struct acl *acl)
+/* Adds all x-amz-grant-* to @acl. */
+[[nodiscard]] static enum s3_error read_grants(const struct request *r,
+                                               const struct s3_acl_names *names,
+                                               struct acl *acl, struct err *err)
 {
-    struct finder f = {.request = r};
-    struct s3_acl_names names = {find_user, &f};
-    struct err err = {{0}};
     enum s3_error e = S3_OK;
 
     for (size_t i = 0; i < r->header_count && e == S3_OK; i++) {
         const struct sigv4_header *h = &r->headers[i];
-        unsigned permission = s3_acl_header(h->name);
+        unsigned permission;
         if (!is_grant(h)) {
             continue;
         }
-        if (permission != 0) {
-            e = s3_acl_grant(acl, permission, h->value, &names, &err);
-        } else {
-            e = S3_InvalidArgument;
-            err_set(&err, ERR_BAD_INPUT, "%.64s: no such grant header",
-                    h->name);
+        permission = s3_acl_header(h->name);
+        if (permission == 0) {
+            err_set(err, ERR_BAD_INPUT, "%.64s: no such grant header", h->name);
+            return S3_InvalidArgument;
+        }
+        e = s3_acl_grant(acl, permission, h->value, names, err);
+    }
+    return e;
+}
+
+static int keep_id(void *, const char *id, char name[ACL_NAME_MAX + 1],
+                   struct err *)
+{
+    snprintf(name, ACL_NAME_MAX + 1, "%s", id);
+    return 0;
+}
+
+bool s3_grants_by_id(const struct request *r, struct acl *out)
+{
+    struct err err = {{0}};
+
+    CHECK(out->count == 0);
+    return read_grants(r, &(struct s3_acl_names){keep_id, nullptr}, out,
+                       &err) == S3_OK;
+}
+
+bool s3_grants_share(const struct request *r, const char *bucket_owner)
+{
+    const char *canned = request_header(r, "x-amz-acl");
+    [[gnu::cleanup(acl_free)]] struct acl acl = {};
+
+    if (canned != nullptr) {
+        return strcmp(canned, "private") != 0 &&
+               !text_starts(canned, "bucket-owner-");
+    }
+    if (!has_grants(r) || !s3_grants_by_id(r, &acl)) {
+        return true;
+    }
+    for (size_t i = 0; i < acl.count; i++) {
+        const struct acl_grant *g = &acl.grants[i];
+        if (g->grantee != ACL_USER || (!has_id(bucket_owner, g->name) &&
+                                       !has_id(s3_owner_name(r), g->name))) {
+            return true;
         }
     }
+    return false;
+}
+
+/* False: a reply was made. */
+static bool take_grants(struct request *r, struct acl *acl)
+{
+    struct finder f = {.request = r};
+    struct err err = {{0}};
+    enum s3_error e =
+        read_grants(r, &(struct s3_acl_names){find_user, &f}, acl, &err);
+
     iam_call_free_rows(f.users, f.count);
     return e == S3_OK || reply_refuse(r, e, "%s", err.text);
 }
@@ -566,6 +615,11 @@ static int try_object_acl(struct request *r, uint64_t which)
     list_of(r, &o, &old);
     p = place_of(b, old.owner, b->owner);
     if (!take_list(r, &p, &old, &acl) || !s3_target_allowed(r, &o)) {
+        goto out;
+    }
+    /* To own an object in another's bucket is no right to publish it. */
+    if (acl_is_public(&acl) && strcmp(p.owner, b->owner) != 0 &&
+        s3_is_owner(r, p.owner) && !s3_require_acl(r)) {
         goto out;
     }
     with_list(&o, b->owner, &acl, &attrs);

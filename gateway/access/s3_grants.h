@@ -25,6 +25,12 @@ struct request;
 bool s3_grants_asked(const struct request *r);
 /* Do the headers ask for a list that is public? */
 bool s3_grants_public(const struct request *r);
+/* Reads the grant headers into the empty list @out, where users keep the ids
+ * that were sent. Returns false if a header is malformed. */
+[[nodiscard]] bool s3_grants_by_id(const struct request *r, struct acl *out);
+/* Returns false if the headers ask for a list that names nobody but the caller
+ * and @bucket_owner. */
+bool s3_grants_share(const struct request *r, const char *bucket_owner);
 /* Would s3_grants_put ask the catalogue? On a worker, then. */
 bool s3_grants_block(const struct request *r);
 

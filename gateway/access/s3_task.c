@@ -1,5 +1,6 @@
 #include "gateway/access/s3_task.h"
 
+#include "gateway/access/s3_context.h"
 #include "gateway/http/request.h"
 #include "store/identity/access.h"
 #include "store/store.h"
@@ -9,7 +10,7 @@ static void put_caller(const struct request *r, bool loops, struct buf *out)
 {
     bool signs = r->user != NULL && r->user->device == 0;
     const char *const keys[] = {"aws:sourceip",
-                                r->peer[0] != '\0' ? r->peer : NULL,
+                                s3_source_ip(r),
                                 "aws:securetransport",
                                 r->is_https ? "true" : "false",
                                 "s3:tlsversion",

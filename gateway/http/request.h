@@ -173,7 +173,12 @@ struct request {
     uint64_t content_length; /* of the HTTP body; 0 when there is none */
     bool has_length;
     bool is_https; /* the client used TLS, to us or to a trusted proxy */
-    bool by_trusted_proxy;    /* it came from an address of --trusted-proxy */
+    /* @peer is a proxy's, and no trusted proxy has named the client. */
+    bool is_client_unknown;
+    bool lacked_address; /* so a policy could not test aws:SourceIp */
+    /* A refused key is not answered before this time of clock_mono_ms. It is 0
+     * until the refusal has been counted. */
+    uint64_t penalty_ends_ms;
     bool is_private;          /* nobody between can read it: TLS, or loopback */
     bool chunked;             /* Transfer-Encoding: chunked */
     struct buf document;      /* of XML operations */

@@ -7,7 +7,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "gateway/access/policy_lint.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
@@ -160,7 +160,7 @@ static int take_policy(const struct minio_call *c, const char *field,
     if (rc != 0) {
         return rc;
     }
-    return policy_lint_for_minio(c->r, policy, err);
+    return policy_door_validate_minio(c->r, policy, err);
 }
 
 static int take_label(const struct minio_call *c, const char *field,

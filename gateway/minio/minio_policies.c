@@ -16,7 +16,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
-#include "gateway/access/policy_lint.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
@@ -157,7 +157,7 @@ int minio_add_policy(struct minio_call *c, struct err *err)
         rc = minio_policy_rewrite(c->body, &v.rewritten, err);
     }
     if (rc == 0) {
-        rc = policy_lint_for_minio(c->r, c->body, err);
+        rc = policy_door_validate_minio(c->r, c->body, err);
     }
     if (rc == 0) {
         rc = identities_change(c->r, &iam_policies, row, replace_versions, &v,

@@ -150,18 +150,28 @@ void s3_more_state(struct request *r, enum command_type type,
 
 /* ---- to headers ---- */
 
-/* AWS and MinIO show a lock only to callers who have the @action that reads it.
- * Links and migrations learn of locks from these headers, and their keys have
- * never needed that action. So under Godwit's own name only anonymous callers
- * need it, and a link's key never does. */
-static bool shows_lock(struct request *r, const char *action,
-                       const struct meta_object *o)
+/* Returns true if the caller has the @action that reads a detail of @o. Links
+ * compare their replicas by these headers, so a link's key needs none. */
+static bool shows(struct request *r, const char *action,
+                  const struct meta_object *o)
 {
     const char *key = r->key != NULL ? r->key : "";
 
-    return (r->user != NULL && !dialect_is_minio(r)) ||
-           s3_listed_allowed_with(r, action, key, o, &r->values) ||
+    return s3_listed_allowed_with(r, action, key, o, &r->values) ||
            s3_listed_allowed(r, "s3:ReplicateObject", key, o);
+}
+
+/* MinIO counts tags for every reader. Whoever may delete an object must learn
+ * that it has tags, because a move would otherwise lose them unnoticed. */
+static bool shows_tag_count(struct request *r, const struct meta_object *o)
+{
+    return dialect_is_minio(r) ||
+           shows(r,
+                 request_param(r, "versionId") != nullptr
+                     ? "s3:GetObjectVersionTagging"
+                     : "s3:GetObjectTagging",
+                 o) ||
+           shows(r, "s3:DeleteObject", o);
 }
 
 void s3_more_reply(struct request *r, const struct meta_object *o)
@@ -172,15 +182,14 @@ void s3_more_reply(struct request *r, const struct meta_object *o)
     for (size_t i = 0; i < o->tags_len; i++) {
         count += o->tags[i] == '&';
     }
-    if (count > 0) {
+    if (count > 0 && shows_tag_count(r, o)) {
         reply_header(r, "x-amz-tagging-count", "%u", count);
     }
-    if (o->lock != META_LOCK_NONE &&
-        shows_lock(r, "s3:GetObjectRetention", o)) {
+    if (o->lock != META_LOCK_NONE && shows(r, "s3:GetObjectRetention", o)) {
         reply_header(r, LOCK_MODE, "%s", s3_lock_mode_text(o->lock));
         reply_header(r, LOCK_UNTIL, "%s", text_iso8601(o->retain_ms, date));
     }
-    if (o->hold_said && shows_lock(r, "s3:GetObjectLegalHold", o)) {
+    if (o->hold_said && shows(r, "s3:GetObjectLegalHold", o)) {
         reply_header(r, LOCK_HOLD, "%s", o->hold ? "ON" : "OFF");
     }
 }

@@ -2,7 +2,9 @@
  *
  * Every proxy appends the address of its own peer, and a client can write what
  * it likes in front of that. So the list is read from its end, and only as long
- * as each entry was written by a proxy of --trusted-proxy.
+ * as each entry was written by a proxy of --trusted-proxy. If a request shows
+ * that it was forwarded, but no such entry names its client, then the client's
+ * address is unknown.
  */
 #include <arpa/inet.h>
 #include <string.h>
@@ -114,11 +116,15 @@ static void take_scheme(struct request *r)
 bool http_judge_forwarded(struct request *r)
 {
     const struct config_list *proxies = &r->store->options->trusted_proxy;
+    const bool trusted = proxies->count > 0 && is_trusted(proxies, r->peer);
 
-    if (proxies->count == 0 || !is_trusted(proxies, r->peer)) {
+    r->is_client_unknown = request_header(r, "x-forwarded-for") != nullptr
+                               ? !trusted
+                               : request_header(r, "x-real-ip") != nullptr ||
+                                     request_header(r, "forwarded") != nullptr;
+    if (!trusted) {
         return true;
     }
-    r->by_trusted_proxy = true;
     if (!take_address(r, proxies)) {
         return reply_refuse(
             r, S3_BadRequest,

@@ -254,6 +254,12 @@ static void add_headers(struct request *r, add_header add, void *arg)
         p += used;
         left -= used;
     }
+    /* nginx would read ahead by up to 1 GiB, and then pause for so long that
+     * the download counts as stalled. */
+    if (r->status / 100 == 2 && strcmp(r->method, "GET") == 0 &&
+        request_header(r, "x-forwarded-for") != nullptr) {
+        add(arg, "X-Accel-Buffering", "no");
+    }
     /* A device may pay for each byte, and has no use for these. */
     if (!is_routine_for_device(r)) {
         add(arg, "x-amz-request-id", r->id);
@@ -305,15 +311,21 @@ static enum MHD_Result send_reply(struct request *r)
     return rc;
 }
 
-/* Who guesses at keys: how long to hold back the answer. */
-static uint64_t penalty_of(const struct request *r)
+/* Returns how much longer the answer to a guess at a key is held back. */
+static uint64_t penalty_of(struct request *r)
 {
-    bool guessed = r->error == S3_SignatureDoesNotMatch ||
-                   r->error == S3_InvalidAccessKeyId;
+    uint64_t now_ms;
 
-    return guessed
-               ? strikes_add(&r->http->http->strikes, r->peer, clock_mono_ms())
-               : 0;
+    if (r->error != S3_SignatureDoesNotMatch &&
+        r->error != S3_InvalidAccessKeyId) {
+        return 0;
+    }
+    now_ms = clock_mono_ms();
+    if (r->penalty_ends_ms == 0) {
+        r->penalty_ends_ms =
+            now_ms + strikes_add(&r->http->http->strikes, r->peer, now_ms);
+    }
+    return r->penalty_ends_ms > now_ms ? r->penalty_ends_ms - now_ms : 0;
 }
 
 static void put_early(struct request *r, struct buf *text)
@@ -333,17 +345,20 @@ static void put_early(struct request *r, struct buf *text)
 
 /* Answer although the body has not come: MHD takes no response between the
  * first call and the end of the body. Gives what has MHD close the connection.
- */
+ * During a penalty it does nothing, and the body is discarded meanwhile. A
+ * proxy would take a connection that ends unanswered for a failed server. */
 static enum MHD_Result send_early(struct request *r)
 {
     struct buf text = {0};
 
     CHECK(r->response == NULL);
+    if (penalty_of(r) > 0) {
+        CHECK(r->at == REQUEST_DISCARDING); /* take_body asks again */
+        return MHD_YES;
+    }
     note_answer(r);
     request_move(r, REQUEST_ENDING);
-    if (penalty_of(r) == 0) {
-        put_early(r, &text);
-    }
+    put_early(r, &text);
     http_say_last(r->conn, text.data, text.len);
     buf_free(&text);
     return MHD_NO;
@@ -637,7 +652,7 @@ static enum MHD_Result take_body(struct request *r, const char *data,
     if (r->at == REQUEST_DISCARDING) {
         r->drained += given;
         *len = 0;
-        return MHD_YES;
+        return r->penalty_ends_ms != 0 ? send_early(r) : MHD_YES;
     }
     switch (s3_operation(r->op)->body) {
         case S3_BODY_OBJECT:

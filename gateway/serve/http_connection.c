@@ -21,7 +21,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "gateway/access/edge_auth.h"
-#include "gateway/access/untrusted_proxy.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/serve/gate.h"
@@ -323,6 +322,5 @@ void http_on_tick(struct loop_timer *t)
         }
     }
     http_expire_arrivals(l);
-    untrusted_proxy_tick(now / 1000);
     loop_timer_set(l->loop, t, l->tick_ms);
 }

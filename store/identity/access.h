@@ -108,6 +108,7 @@ struct access_bucket {
     char *owner;        /* as in struct access_user */
     char *account_name; /* as the catalogue has it */
     char account[13];
+    bool of_tenant;
     uint64_t site; /* replica_site */
     struct iam_policy *policy;
     /* True if the bucket policy cannot be parsed. All access is then denied. */

@@ -148,11 +148,15 @@ int access_bucket_read(const struct store *store, const char *bucket,
     const struct meta_config *pays = &row.config[META_CONFIG_REQUEST_PAYMENT];
     const struct meta_config *website = &row.config[META_CONFIG_WEBSITE];
     struct access_bucket *b;
+    struct meta_account account;
     char owner[OWNER_NAME_SIZE];
     int rc = meta_bucket_local(store->meta, bucket, &row, err);
 
     if (rc == 0) {
         rc = accounts_owner(store, row.owner, owner, err);
+    }
+    if (rc == 0) {
+        rc = accounts_read(store, row.owner, &account, err);
     }
     if (rc != 0) {
         meta_bucket_free(&row);
@@ -163,6 +167,7 @@ int access_bucket_read(const struct store *store, const char *bucket,
     b->owner = mem_strdup(owner);
     b->account_name = mem_strdup(row.owner);
     access_account(b->owner, b->account);
+    b->of_tenant = account.kind == META_ACCOUNT_TENANT;
     b->site = replica_site(store->cluster_id, &row);
     b->block = access_block_of(block->value, block->len);
     if (server_is_minio(store->options)) {

@@ -209,6 +209,7 @@ static struct decision_resource resource_of(const struct access_question *q)
     return (struct decision_resource){
         .kind = q->kind,
         .owner = b->owner,
+        .tenants_bucket = b->of_tenant ? q->bucket_name : nullptr,
         .policy = b->policy,
         .unreadable = b->unreadable,
         .policy_public = b->policy_public,

@@ -170,6 +170,8 @@ struct statement {
     bool deny;
     principals_fn *fn;
     void *arg;
+    int rc;
+    struct err *err;
 };
 
 static bool can_be_examined(const char *text)
@@ -182,7 +184,8 @@ static bool can_be_examined(const char *text)
 static void report(const struct statement *s, const char *text)
 {
     char account[PRINCIPALS_ACCOUNT_SIZE], in_root[ACCESS_ARN_MAX];
-    struct principal_unknown unknown = {.denied = s->deny, .user = ""};
+    struct principal_unknown unknown = {
+        .denied = s->deny, .principal = text, .user = ""};
     const char *name = name_last(text);
     struct buf warning = {0};
 
@@ -204,25 +207,28 @@ static void report(const struct statement *s, const char *text)
     buf_free(&warning);
 }
 
-static void check_list(const struct statement *s, const struct json_node *list)
+static void check_list(struct statement *s, const struct json_node *list)
 {
-    for (const struct json_node *n = json_tree_first(list); n != NULL;
-         n = json_tree_next(list, n)) {
-        if (can_be_examined(n->text) && principals_load(s->all, NULL) == 0 &&
-            !exists(s->all, n->text)) {
+    for (const struct json_node *n = json_tree_first(list);
+         n != NULL && s->rc == 0; n = json_tree_next(list, n)) {
+        if (!can_be_examined(n->text)) {
+            continue;
+        }
+        s->rc = principals_load(s->all, s->err);
+        if (s->rc == 0 && !exists(s->all, n->text)) {
             report(s, n->text);
         }
     }
 }
 
-void principals_check(struct principals *all, const void *p, size_t len,
-                      principals_fn *fn, void *arg)
+int principals_check(struct principals *all, const void *p, size_t len,
+                     principals_fn *fn, void *arg, struct err *err)
 {
-    struct statement s = {.all = all, .fn = fn, .arg = arg};
+    struct statement s = {.all = all, .fn = fn, .arg = arg, .err = err};
     struct json_tree *tree;
 
     if (json_tree_read(p, len, &tree, &(struct err){{0}}) != 0) {
-        return;
+        return 0;
     }
     IAM_EACH_STATEMENT (n, json_tree_root(tree)) {
         s.number++;
@@ -231,4 +237,5 @@ void principals_check(struct principals *all, const void *p, size_t len,
         check_list(&s, json_at(n, "Principal.CanonicalUser"));
     }
     json_tree_free(tree);
+    return s.rc;
 }

@@ -29,6 +29,7 @@ void principals_free(struct principals *all);
 
 struct principal_unknown {
     bool denied;
+    const char *principal; /* as the policy has it */
     /* The name of the user in root's account who would have the ARN, or "". */
     const char *user;
     const char *warning; /* names the statement; has no control characters */
@@ -36,9 +37,9 @@ struct principal_unknown {
 typedef void principals_fn(void *arg, const struct principal_unknown *unknown);
 
 /* Calls @fn for each Principal of the policy at @p that names nobody. It loads
- * @all if it has to, and reports nothing if that fails. Sessions and devices
- * come and go, so they are not examined. */
-void principals_check(struct principals *all, const void *p, size_t len,
-                      principals_fn *fn, void *arg);
+ * @all if it has to, and returns the error of that. Sessions and devices come
+ * and go, so they are not examined. */
+int principals_check(struct principals *all, const void *p, size_t len,
+                     principals_fn *fn, void *arg, struct err *err);
 
 #endif

@@ -215,7 +215,7 @@ def main():
     for name in names:
         if not shutil.which(name):
             sys.exit(f"{name} is not in PATH")
-    store = Server(flags=["--trusted-proxy", "127.0.0.1"])
+    store = Server(flags=["--trusted-proxy", "127.0.0.1", "--trusted-proxy", "127.0.0.3"])
     try:
         with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
             failures = sum(pool.map(lambda name: failures_of(name, store), names))

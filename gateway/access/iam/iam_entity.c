@@ -6,6 +6,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/access/users/account_life.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/user_keys.h"
@@ -39,7 +40,8 @@ static bool take_trust(struct iam_call *c, const char *trust)
 {
     struct err err = {{0}};
 
-    if (iam_check(IAM_TRUST, trust, strlen(trust), &err) != 0) {
+    if (iam_check(IAM_TRUST, trust, strlen(trust), &err) != 0 ||
+        policy_door_validate_text(c->r, trust, &err) != 0) {
         return iam_call_refuse(c, S3_MalformedPolicyDocument, "%s", err.text);
     }
     return iam_call_put_about(c, TRUST, IAM_TRUST_POLICY, trust);

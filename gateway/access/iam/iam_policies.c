@@ -5,6 +5,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/http/request.h"
 #include "policy/iam_check.h"
 #include "store/documents/s3_xml.h"
@@ -13,7 +14,8 @@ bool iam_check_document(struct iam_call *c, const char *text)
 {
     struct err err = {{0}};
 
-    return iam_check(IAM_IDENTITY, text, strlen(text), &err) == 0 ||
+    return (iam_check(IAM_IDENTITY, text, strlen(text), &err) == 0 &&
+            policy_door_validate_text(c->r, text, &err) == 0) ||
            iam_call_refuse(c, S3_MalformedPolicyDocument, "%s", err.text);
 }
 

@@ -3,11 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/sts/sts_form.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/user_row.h"
 #include "store/identity/access.h"
@@ -159,6 +161,20 @@ static bool names_own_role(const struct request *r, const char *arn)
     return named;
 }
 
+/* MinIO ignores the ARN, so its clients send any text. Under Godwit's own name,
+ * an ARN of AWS's IAM always means a role. */
+static bool is_placeholder(const struct request *r, const char *arn,
+                           const struct iam_role *missing)
+{
+    const bool is_of_iam = strcasestr(arn, "arn:aws") != nullptr &&
+                           (strcasestr(arn, ":iam:") != nullptr ||
+                            strcasestr(arn, "role/") != nullptr);
+
+    CHECK(missing->row[0] == '\0');
+    return (!is_of_iam || dialect_is_minio(r)) && !missing->of_this_store &&
+           !names_own_role(r, arn);
+}
+
 bool iam_role_take(struct request *r, const struct sts_form *f,
                    char row[META_USER_MAX + 1])
 {
@@ -167,8 +183,8 @@ bool iam_role_take(struct request *r, const struct sts_form *f,
     struct err err = {{0}};
     int rc =
         plain ? ERR_NOT_FOUND : iam_role_find(r->store, f->role, &role, &err);
-    bool own = rc == ERR_NOT_FOUND && r->web == NULL && !role.of_this_store &&
-               (plain || !names_own_role(r, f->role));
+    bool own = rc == ERR_NOT_FOUND && r->web == NULL &&
+               (plain || is_placeholder(r, f->role, &role));
     const struct access_question q = {
         .action = {.name = plain            ? "sts:GetSessionToken"
                            : r->web != NULL ? "sts:AssumeRoleWithWebIdentity"

@@ -35,8 +35,8 @@ void iam_role_free(struct iam_role *role);
 
 /* May the caller, or the token r->web, have the session that @f asks for? @row
  * becomes the role, or "" for a session of the caller's own. MinIO's clients
- * ask for that with a placeholder: an ARN of an account that this store does
- * not have. Returns false after an error reply. */
+ * ask for that with a placeholder: an ARN that cannot be meant as a role of
+ * this store. Returns false after an error reply. */
 bool iam_role_take(struct request *r, const struct sts_form *f,
                    char row[META_USER_MAX + 1]);
 

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "gateway/access/policy_lint.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/access/sts/iam_role.h"
 #include "gateway/access/sts/sts_form.h"
@@ -99,7 +99,7 @@ static void put_role(struct buf *b, const struct access_user *u,
 /* ---- the actions ---- */
 
 /* Under the name minio, session_find will translate the policy. */
-static int check_for_minio(const struct request *r, const struct sts_form *f,
+static int check_for_minio(struct request *r, const struct sts_form *f,
                            struct err *err)
 {
     struct json_tree *tree = NULL;
@@ -111,7 +111,7 @@ static int check_for_minio(const struct request *r, const struct sts_form *f,
     }
     rc = minio_policy_rewrite(json_tree_root(tree), &translation, err);
     if (rc == 0) {
-        rc = policy_lint_for_minio(r, json_tree_root(tree), err);
+        rc = policy_door_validate_minio(r, json_tree_root(tree), err);
     }
     buf_free(&translation);
     json_tree_free(tree);
@@ -129,6 +129,11 @@ static bool check_policy(struct request *r, const struct sts_form *f)
     rc = dialect_is_minio(r)
              ? check_for_minio(r, f, &err)
              : iam_check(IAM_IDENTITY, f->policy, f->policy_len, &err);
+    if (rc == 0 && !dialect_is_minio(r)) {
+        rc = policy_door_validate(
+            r, &(struct new_policy){.p = f->policy, .len = f->policy_len},
+            &err);
+    }
     return rc == 0 ||
            reply_refuse(r, S3_MalformedPolicyDocument, "Policy: %s", err.text);
 }

@@ -17,6 +17,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/wire.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/access/users/user_policies.h"
@@ -121,26 +122,65 @@ static void put_settings(struct request *r, const struct meta_config *config)
     json_write_end(r->json);
 }
 
-static void put_unknown(void *json, const struct principal_unknown *unknown)
+[[nodiscard]] static int validate_policy(struct request *r, const char *text,
+                                         struct err *err)
 {
+    int rc = *text != '\0' ? iam_check_arns(text, strlen(text), err) : 0;
+
+    return rc != 0 ? rc : policy_door_validate_text(r, text, err);
+}
+
+struct unknowns {
+    struct json_writer *json;
+    const struct meta_config *was; /* the bucket's present policy */
+};
+
+/* A Deny of a removed user stays, and may be declared again. */
+static void put_unknown(void *unknowns, const struct principal_unknown *unknown)
+{
+    const struct unknowns *u = unknowns;
+    struct json_writer *json = u->json;
+    char *quoted = mem_printf("\"%s\"", unknown->principal);
+    const bool is_new =
+        u->was->len == 0 ||
+        memmem(u->was->value, u->was->len, quoted, strlen(quoted)) == nullptr;
+
+    free(quoted);
     json_write_object(json, NULL);
     json_write_text(json, "user", unknown->user);
+    json_write_bool(json, "denied", unknown->denied && is_new);
     json_write_text(json, "warning", unknown->warning);
     json_write_end(json);
 }
 
-static void put_unknown_principals(struct request *r)
+/* The command knows which of the unknown principals it is about to create. */
+[[nodiscard]] static int validate_access(struct request *r,
+                                         const struct meta_bucket *b,
+                                         struct err *err)
 {
-    const struct json_node *policy = admin_member(r, "bucket_policy");
-    struct principals all = {.store = r->store};
+    const struct json_node *n = admin_member(r, "bucket_policy");
+    const struct meta_config *was = &b->config[META_CONFIG_POLICY];
+    [[gnu::cleanup(principals_free)]] struct principals all = {.store =
+                                                                   r->store};
+    int rc = 0;
 
     json_write_array(r->json, "unknown_principals");
-    if (policy != NULL) {
-        principals_check(&all, policy->raw, policy->raw_len, put_unknown,
-                         r->json);
+    if (n != nullptr) {
+        rc = principals_check(&all, n->raw, n->raw_len, put_unknown,
+                              &(struct unknowns){r->json, was}, err);
     }
     json_write_end(r->json);
-    principals_free(&all);
+    if (rc != 0 || n == nullptr) {
+        return rc;
+    }
+    rc = policy_door_validate(r,
+                              &(struct new_policy){.p = n->raw,
+                                                   .len = n->raw_len,
+                                                   .was = was->value,
+                                                   .was_len = was->len,
+                                                   .is_planned = true},
+                              err);
+    return err_wrap(err, rc, "bucket_policy");
 }
 
 /* Only the store knows its storage classes. */
@@ -177,7 +217,9 @@ static int judge_bucket(struct request *r, const char *name, struct err *err)
     put_or(r, "document", b.config[META_CONFIG_STORE_POLICY].value, "");
     json_write_bool(r->json, "can_retain", true);
     put_settings(r, b.config);
-    put_unknown_principals(r);
+    if (rc == 0) {
+        rc = validate_access(r, &b, err);
+    }
     if (rc == 0) {
         rc = judge_lifecycle(r, err);
     }
@@ -261,7 +303,7 @@ static int apply_record(struct item *it, struct err *err)
     json_write_text(r->json, "document", was);
     if (absent || (rc == 0 && strcmp(text, was) != 0)) {
         text = json_text_or(r->body, "policy", "");
-        rc = *text != '\0' ? iam_check_arns(text, strlen(text), err) : 0;
+        rc = validate_policy(r, text, err);
         rc = rc == 0 ? set_policy(&record, (void *)text, err) : rc;
         rc = rc != 0 || !it->writes ? rc
              : absent ? identities_create(r, &iam_users, it->row, &record, err)

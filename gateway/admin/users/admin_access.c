@@ -7,6 +7,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/s3_context.h"
 #include "gateway/access/sts/iam_role.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/admin/admin.h"
@@ -299,8 +300,7 @@ static void put_answer(struct request *r, struct asking *a,
     bool conditional = access_review_is_conditional(r->store, &a->q);
     struct decision d;
 
-    iam_add_key(&a->keys, "aws:sourceip", "",
-                r->peer[0] != '\0' ? r->peer : NULL);
+    iam_add_key(&a->keys, "aws:sourceip", "", s3_source_ip(r));
     iam_add_key(&a->keys, "aws:securetransport", "",
                 r->is_https ? "true" : "false");
     d = access_judge(r->store, &a->q);

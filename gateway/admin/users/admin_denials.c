@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/access/policy_lint.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
@@ -24,7 +25,7 @@
 #include "store/store.h"
 
 #define IDLE_BYTES 2048      /* about 20 lines, which are shown each time */
-#define GAP_BYTES 8192       /* about 40 lines of each kind */
+#define GAP_BYTES 8192       /* about 40 lines */
 #define STEP_MS 100          /* For each of these that a search took, */
 #define REST_MS 2000         /* the next one waits this long. */
 
@@ -37,9 +38,8 @@ struct findings {
     struct report report;
     const char *holder, *name, *policy; /* that is being read */
     struct principals *everybody;
-    bool ignores_public_acls;
     struct buf half_public; /* names of buckets, each with its NUL */
-    struct buf open_acls;   /* pairs of a bucket's name and a line, likewise */
+    struct buf repeating;   /* pairs of a bucket's name and a line, likewise */
     size_t unnamed; /* imported users and groups with MINIO_PARTS_UNNAMED */
     char first_unnamed[META_USER_MAX + 1];
 };
@@ -48,8 +48,7 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards: */
 static struct findings idle = {.report.bytes_max = IDLE_BYTES};
 static uint64_t searched, rest_until_ms; /* the revision of @idle, plus 1 */
 static struct buf advice;                /* lines, as old as @idle */
-static struct report gaps[DENY_GAP_KINDS] = {{.bytes_max = GAP_BYTES},
-                                             {.bytes_max = GAP_BYTES}};
+static struct report gaps = {.bytes_max = GAP_BYTES};
 
 static void report_begin(struct report *report)
 {
@@ -80,35 +79,42 @@ static char *line_of(const struct findings *f, const char *text)
                       f->policy[0] != '\0' ? ", policy " : "", f->policy, text);
 }
 
-static void note(void *findings, enum policy_lint kind, const char *text)
+static void add_line(struct report *report, const struct findings *f,
+                     const char *text)
 {
-    struct findings *f = findings;
     char *line = line_of(f, text);
 
-    if (kind == LINT_IDLE_DENY) {
-        report_add(&f->report, line);
-    }
+    report_add(report, line);
     free(line);
 }
 
-static void note_gap(void *findings, enum deny_gap kind, const char *text)
+static void note(void *findings, const struct policy_finding *finding)
 {
     struct findings *f = findings;
-    char *line = line_of(f, text);
 
-    if (kind == DENY_GAP_GRANTS && strcmp(f->holder, "bucket") == 0) {
-        buf_printf(&f->open_acls, "%s%c%s%c", f->name, '\0', line, '\0');
-    } else if (kind != DENY_GAP_GRANTS || !f->ignores_public_acls) {
-        report_add(&gaps[kind], line);
+    if (finding->repeated != nullptr) {
+        char *line = line_of(f, finding->text);
+        buf_printf(&f->repeating, "%s%c%s%c", finding->repeated, '\0', line,
+                   '\0');
+        free(line);
+    } else if (finding->kind != LINT_IDLE) {
+        add_line(&f->report, f, finding->text);
     }
-    free(line);
+}
+
+static void note_gap(void *findings, const char *text)
+{
+    add_line(&gaps, findings, text);
 }
 
 static void note_unknown(void *findings,
                          const struct principal_unknown *unknown)
 {
-    note(findings, unknown->denied ? LINT_IDLE_DENY : LINT_IDLE,
-         unknown->warning);
+    struct findings *f = findings;
+
+    if (unknown->denied) {
+        add_line(&f->report, f, unknown->warning);
+    }
 }
 
 static void note_public(struct findings *f, const char *bucket,
@@ -137,7 +143,8 @@ static void read_policy(struct findings *f, const char *name, const char *text)
     f->policy = name;
     policy_lint(text, text != NULL ? strlen(text) : 0, note, f);
     if (text != NULL) {
-        principals_check(f->everybody, text, strlen(text), note_unknown, f);
+        principals_check(f->everybody, text, strlen(text), note_unknown, f,
+                         nullptr); /* they are loaded */
         deny_gaps_find(text, note_gap, f);
     }
 }
@@ -192,28 +199,23 @@ static void advise_on_bucket(struct store *store, const char *name)
     access_bucket_free(b);
 }
 
-static bool stops_public_acls(struct store *store, const char *bucket)
-{
-    struct access_bucket *b = NULL;
-    bool stops = access_bucket(store, bucket, &b, NULL) == 0 &&
-                 (b->ownership == ACCESS_OWNER_ENFORCED ||
-                  (b->block & (ACCESS_BLOCK_ACLS | ACCESS_IGNORE_ACLS)) != 0);
-
-    access_bucket_free(b);
-    return stops;
-}
-
-/* A bucket's other settings can close the gap in its policy. */
-static void report_open_acls(struct store *store, const struct buf *pairs)
+/* A bucket may have a folder of its own name. Returns false after an error. */
+static bool report_repeating(struct store *store, const struct buf *pairs)
 {
     for (size_t at = 0; at < pairs->len;) {
         const char *bucket = (const char *)pairs->data + at;
         const char *line = bucket + strlen(bucket) + 1;
-        if (!stops_public_acls(store, bucket)) {
-            report_add(&gaps[DENY_GAP_GRANTS], line);
+        bool is_meant;
+        if (policy_door_has_folder(store, bucket, &is_meant,
+                                   &(struct err){{0}}) != 0) {
+            return false;
+        }
+        if (!is_meant) {
+            report_add(&idle.report, line);
         }
         at += strlen(bucket) + strlen(line) + 2;
     }
+    return true;
 }
 
 /* Nothing else is read while the search holds a connection to the catalogue. */
@@ -223,22 +225,19 @@ static bool search_idle(struct store *store)
     struct buf *buckets = &idle.half_public;
     bool done;
 
-    report_begin(&gaps[DENY_GAP_GRANTS]);
-    report_begin(&gaps[DENY_GAP_VERSIONS]);
+    report_begin(&gaps);
     idle.everybody = &everybody;
     idle.unnamed = 0;
-    idle.ignores_public_acls = server_is_minio(store->options);
     done = principals_load(&everybody, NULL) == 0;
     if (done) {
         report_begin(&idle.report);
-        done = meta_account_denials(store->meta, read_row, &idle, NULL) == 0;
+        done = meta_account_denials(store->meta, read_row, &idle, NULL) == 0 &&
+               report_repeating(store, &idle.repeating);
         report_end(&idle.report);
     }
     idle.everybody = NULL;
-    report_open_acls(store, &idle.open_acls);
-    buf_free(&idle.open_acls);
-    report_end(&gaps[DENY_GAP_GRANTS]);
-    report_end(&gaps[DENY_GAP_VERSIONS]);
+    buf_free(&idle.repeating);
+    report_end(&gaps);
     buf_clear(&advice);
     if (idle.unnamed > 0 && store->options->minio_admin) {
         buf_printf(&advice,
@@ -289,8 +288,7 @@ void admin_denials_json(struct request *r)
     put_lines(r->json, "idle_denials", &idle.report.lines);
     put_lines(r->json, "access_advice", &advice);
     json_write_object(r->json, "deny_gaps");
-    put_lines(r->json, "grants", &gaps[DENY_GAP_GRANTS].lines);
-    put_lines(r->json, "versions", &gaps[DENY_GAP_VERSIONS].lines);
+    put_lines(r->json, "versions", &gaps.lines);
     json_write_end(r->json);
     pthread_mutex_unlock(&mutex);
 }

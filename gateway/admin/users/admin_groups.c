@@ -16,7 +16,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
-#include "gateway/access/policy_lint.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/user_policies.h"
 #include "gateway/admin/admin.h"
@@ -352,7 +352,10 @@ int admin_group_put(struct request *r, struct err *err)
                             META_USER_POLICY_MAX);
     }
     if (policy->len > 0 &&
-        iam_check_arns(policy->data, policy->len, err) != 0) {
+        (iam_check_arns(policy->data, policy->len, err) != 0 ||
+         policy_door_validate(
+             r, &(struct new_policy){.p = policy->data, .len = policy->len},
+             err) != 0)) {
         return admin_refuse(r, S3_MalformedPolicy, "policy: %s", err->text);
     }
     rc = create ? 0 : check_meant(r, name);
@@ -362,7 +365,7 @@ int admin_group_put(struct request *r, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    policy_lint_reply(r, policy->data, policy->len);
+    policy_door_warn(r, policy->data, policy->len);
     if (in_account) {
         return put_in_account(r, name, create, err);
     }

@@ -14,7 +14,7 @@
 #include "base/names.h"
 #include "base/settings/typed.h"
 #include "base/text.h"
-#include "gateway/access/policy_lint.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/access/users/account_life.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/own_keys.h"
@@ -239,7 +239,12 @@ static int check_policy(struct request *r, const char *text, struct err *err)
                      META_USER_POLICY_MAX);
     } else if (text[0] != '\0') {
         rc = iam_check_arns(text, strlen(text), err);
-        policy_lint_reply(r, text, strlen(text));
+    }
+    if (rc == 0 && text[0] != '\0') {
+        rc = policy_door_validate_text(r, text, err);
+    }
+    if (rc == 0) {
+        policy_door_warn(r, text, strlen(text));
     }
     return rc == 0
                ? 0

@@ -7,7 +7,7 @@
 
 #include "base/json/json_tree.h"
 #include "base/log.h"
-#include "gateway/access/policy_lint.h"
+#include "gateway/access/policy_door.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "policy/iam.h"
@@ -123,7 +123,7 @@ static int read_policy(const struct request *r, const struct meta_config *there,
 }
 
 /* Writes the translation of the valid policy @text to @out. */
-static int read_for_minio(const struct request *r, const struct buf *text,
+static int read_for_minio(struct request *r, const struct buf *text,
                           struct buf *out, struct err *err)
 {
     struct json_tree *tree = NULL;
@@ -134,7 +134,7 @@ static int read_for_minio(const struct request *r, const struct buf *text,
     }
     rc = minio_original_keep(json_tree_root(tree), r->bucket, out, err);
     if (rc == 0) {
-        rc = policy_lint_for_minio(r, json_tree_root(tree), err);
+        rc = policy_door_validate_minio(r, json_tree_root(tree), err);
     }
     json_tree_free(tree);
     return rc;
@@ -168,7 +168,7 @@ static bool sees_views(const struct request *r)
 
 /* Replaces @text and *@policy where they have MinIO's meaning: wholly if they
  * were written for MinIO, and else in the views that are written back. */
-static int translate(const struct request *r, const struct meta_config *there,
+static int translate(struct request *r, const struct meta_config *there,
                      struct buf *text, struct iam_policy **policy,
                      struct err *err)
 {
@@ -197,6 +197,25 @@ static int translate(const struct request *r, const struct meta_config *there,
     return text->len > 0 ? compile(r, there, text, policy, err) : 0;
 }
 
+/* Validates the document as it was sent. False: a
+ * reply was made. */
+static bool passes_door(struct request *r, const struct meta_config *there)
+{
+    const struct new_policy policy = {
+        .p = r->document.data,
+        .len = r->document.len,
+        .was = there->value,
+        .was_len = there->len,
+        .for_minio = is_written_for_minio(r, there)};
+    struct err err = {{0}};
+    int rc = policy_door_validate(r, &policy, &err);
+
+    if (rc == ERR_BAD_INPUT) {
+        return reply_refuse(r, S3_MalformedPolicy, "%s", err.text);
+    }
+    return request_ok(r, rc, &err);
+}
+
 void s3_put_bucket_policy(struct request *r)
 {
     struct meta_bucket bucket = {0};
@@ -222,8 +241,8 @@ void s3_put_bucket_policy(struct request *r)
         reply_error(r, S3_AccessDenied,
                     "public policies are blocked by the "
                     "BlockPublicPolicy block public access setting");
-    } else {
-        policy_lint_reply(r, r->document.data, r->document.len);
+    } else if (passes_door(r, there)) {
+        policy_door_warn(r, r->document.data, r->document.len);
         set_policy(r, text.data, text.len);
     }
     buf_free(&text);

@@ -11,6 +11,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_bypass.h"
 #include "gateway/access/s3_effect.h"
+#include "gateway/access/s3_etag.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/pace.h"
@@ -177,7 +178,8 @@ static bool may_delete(struct request *r, const struct xml_delete *d, size_t i,
     good = d->versions[i] == NULL || !bypass || s3_may_cause(r, &e);
     e.action =
         d->versions[i] != NULL ? "s3:DeleteObjectVersion" : "s3:DeleteObject";
-    good = good && s3_may_cause(r, &e);
+    good = good && s3_may_cause(r, &e) &&
+           s3_etag_may_test(r, d->keys[i], d->versions[i], d->etags[i]);
     buf_free(&values);
     return good;
 }

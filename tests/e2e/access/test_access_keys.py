@@ -42,7 +42,7 @@ def ways_to_write(key):
     """Returns a function that tries to write an object in each way."""
     version_2 = key.client("s3", "s3")
     sessions = [key.session("get_session_token"), key.session(
-        "assume_role", RoleArn="arn:aws:iam::123456789012:role/none", RoleSessionName="wide",
+        "assume_role", RoleArn="arn:xxx:xxx:xxx:xxxx", RoleSessionName="wide",
         Policy=document(allow("*")))]
 
     def write(name):

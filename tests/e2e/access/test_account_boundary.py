@@ -273,7 +273,7 @@ def test_a_misspelt_role_is_refused_and_a_placeholder_is_not(store, root):
     for account in root, tenant:
         role = f"arn:aws:iam::{account.identity()['Account']}:role/misspelt"
         assert code(root.assume, role) == code(tenant.assume, role) == "AccessDenied"
-    for role in "arn:xxx:xxx:xxx:xxxx", "arn:aws:iam::123456789012:role/any":
+    for role in "arn:xxx:xxx:xxx:xxxx", "arn:minio:iam:::role/any":
         assert root.assume(role).reads("payroll")
 
 
@@ -282,7 +282,7 @@ def test_a_role_with_the_wrong_account_is_no_placeholder(store, root):
     owner.iam.create_role(RoleName="narrow",
                           AssumeRolePolicyDocument=trusting(owner.identity()["Account"]))
     for account, name in ("", "narrow"), ("123456789012", "narrow"), ("123456789012", "Narrow"):
-        role = f"arn:aws:iam::{account}:role/{name}"
+        role = f"arn:minio:iam::{account}:role/{name}"
         assert code(owner.assume, role) == "AccessDenied"
         assert code(root.assume, role) == "OK"  # another account's names are private
 
@@ -371,10 +371,10 @@ def test_user_policy_names_what_stays_in_force_and_detaches(store):
     assert b"IAM API" in store.cli("group", "add", "writers", "/demoted", check=False).stderr
 
 
-def test_a_misspelt_action_gets_a_warning(store):
+def test_a_misspelt_action_that_opens_nothing_gets_a_warning(store):
     wrong = ["s3:DeleteObjects", "s3:Remove*", "sts:AsumeRole", "godwit:GetObject"]
     path = policy_file(
-        store, statement("Deny", wrong[:3]),
+        store, statement("Allow", wrong[:3]),
         {"Effect": "Deny", "NotAction": wrong[3], "Resource": "*"},
         statement("Allow", ["*", "S3:getobject", "s3:List*", "sts:AssumeRole", "godwit:Status",
                             "godwit:AdminUser*", "iam:GetUser", "kms:Decrypt"]))

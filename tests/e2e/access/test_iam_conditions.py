@@ -121,7 +121,7 @@ def test_a_deny_in_the_callers_policy_sees_the_role_and_the_session(stage):
     def assume(role, name):
         return code(stage.caller.sts.assume_role, RoleArn=role, RoleSessionName=name)
 
-    role, placeholder = stage.arns["Role"], "arn:aws:iam::000000000000:role/any"
+    role, placeholder = stage.arns["Role"], "arn:xxx:xxx:xxx:xxxx"
     stage.give("sts:AssumeRole", [statement("Allow", "sts:*")])
     stage.give("iam:", denying({"StringNotEquals": {"sts:RoleSessionName": "${aws:username}"}}))
     assert [assume(arn, name) for arn in (role, placeholder)

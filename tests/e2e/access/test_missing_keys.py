@@ -26,7 +26,7 @@ def user(store, name, *statements):
 
 def session(store, *statements):
     return store.root.session(store.root.sts.assume_role(
-        RoleArn="arn:aws:iam::000000000000:role/none", RoleSessionName="me", Policy=document(*statements)))
+        RoleArn="arn:xxx:xxx:xxx:xxxx", RoleSessionName="me", Policy=document(*statements)))
 
 
 def tenant(store, *_):

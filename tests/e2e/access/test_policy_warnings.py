@@ -1,20 +1,22 @@
-"""Goal: whoever puts a statement that cannot work is told, and `godwit status` names such
-Denies.
+"""Goal: a new policy whose protection cannot work is refused, whoever puts a statement that is merely idle is told,
+and `godwit status` names the stored policies that would be refused.
 
-Method: a table of statements; a Deny in each place that can store one."""
+Method: tables of statements; a Deny at each place that can store one."""
 import json
 from urllib.parse import unquote
+from xml.etree import ElementTree
 
+import botocore.exceptions
 import pytest
 
-from rig.access.people import arn, document, made, policy_file, root_of, statement
+from rig.access.people import admin, arn, document, made, policy_file, root_of, statement
 from rig.server import Server
 from rig.util import eventually
 
 UNFIT = "applies to none of the resources"
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def store():
     s = Server()
     yield s
@@ -26,36 +28,29 @@ def on(key, action="s3:GetObject", effect="Deny", operator="StringEquals", value
 
 
 def status(store):
-    return json.loads(store.cli("status", "--json").stdout)
+    return json.loads(store.cli("status", "--json", check=False).stdout)
 
 
-def test_each_finding_is_a_warning(store):
+def test_what_is_merely_idle_is_a_warning(store):
     both = ["s3:GetObject", "s3:ListBucket"]
     table = [
         (on("aws:SourceVpc"), 'key "aws:SourceVpc" never occurs here'),
+        (on("s3:BucketTag/team"), 'key "s3:BucketTag/team" never occurs here'),
+        (on("kms:ViaService"), 'key "kms:ViaService" never occurs here'),
+        (on("aws:ResourceTag/team"), 'key "aws:ResourceTag/team" never occurs with s3:GetObject'),
         (on("jwt:groups", effect="Allow"), 'key "jwt:groups" never occurs here'),
-        (on("s3:prefix"), 'key "s3:prefix" never occurs with s3:GetObject'),
         (on("s3:prefix", both), 'key "s3:prefix" never occurs with s3:GetObject'),
-        (on("id.example.com:email"), 'key "id.example.com:email" never occurs with s3:GetObject'),
-        (on("aws:username", value="${aws:user}"), 'key "aws:user" never occurs here'),
-        (on("aws:\x1b[2J"), 'key "aws:\\u001b[2J" never occurs here'),
-        (on("aws:username", value="${ aws:username }"), 'key " aws:username" never occurs here'),
         (statement("Allow", "s3:*", arn("b/${aws:name}/*")), 'key "aws:name" never occurs here'),
         (statement("Deny", [*both, "kms:Decrypt"]), 'action "kms:Decrypt" never occurs here'),
         (statement("Allow", "ec2:*"), 'action "ec2:*" never occurs here'),
-        (statement("Deny", "iam:PassRole"), 'action "iam:PassRole" never occurs here'),
-        (statement("Deny", "s3:CreateAccessPoint"), 'action "s3:CreateAccessPoint" never occurs here'),
-        (statement("Deny", both, arn("b")), 'action "s3:GetObject" ' + UNFIT),
-        (statement("Deny", both, arn("b/*")), 'action "s3:ListBucket" ' + UNFIT),
-        (statement("Allow", "s3:*", "arn:aws:s3:eu:123456789012:b/*"), 'action "s3:*" ' + UNFIT),
-        (statement("Deny", "godwit:AdminErase", arn("*")), 'action "godwit:AdminErase" ' + UNFIT),
-        (statement("Allow", ["s3:Get*", "godwit:AdminErase"], arn("b/*")), 'action "godwit:AdminErase" ' + UNFIT),
-        (statement("Deny", "iam:Delete*", arn("*")), 'action "iam:Delete*" ' + UNFIT),
+        (statement("Allow", "s3:GetObjekt"), 'action "s3:GetObjekt" never occurs here; write "s3:GetObject"'),
+        *((statement("Deny", action), f'action "{action}" never occurs here') for action in (
+            "iam:PassRole", "s3:CreateAccessPoint", "s3:*AccessPoint*", "sts:GetFederationToken", "iot:CreatePolicy")),
+        (statement("Allow", ["s3:Get*", "godwit:AdminErase"], arn("b/*")),
+         f'action "godwit:AdminErase" {UNFIT}; it needs "*"'),
+        (statement("Allow", "s3:*", arn("b/b/*")), None),
         (statement("Deny", both, [arn("b"), arn("b/k")]), None),
         (statement("Deny", both, arn("b*")), None),
-        *((statement("Deny", "s3:*", arn(name)), f'resource "{arn(name)}" has a name that no bucket can have')
-          for name in ("b ", "b /*", " b*", "Photos/*", "a_b", "a,b", "/b/*")),
-        (statement("Deny", "s3:*", arn("b/* ")), f'resource "{arn("b/* ")}" matches only keys that end in white space'),
         (statement("Deny", "s3:*", [arn("b/My File"), arn("b*My File")]), None),
         (statement("Deny", both, arn("${aws:PrincipalTag/place}")), None),
         (statement("Allow", [*both, "kms:Decrypt"], arn("b/${aws:username}/${*}")), None),
@@ -75,55 +70,98 @@ def test_each_finding_is_a_warning(store):
         f"warning: {path}: statement {i}: the {finding}"
         for i, (_, finding) in enumerate(table, 1) if finding]
 
-    with open(path, "w") as file:
-        json.dump({"Statement": [statement("Deny", "s3:*", arn("b/${aws:username}/*"))]}, file)
-    assert b'"aws:username" is plain text' in store.cli("user", "policy", "ann", "--policy", path).stderr
+
+def refusal(store, text):
+    reply = admin(store, "POST", "users", {"name": "bob", "account": "root", "policy": text})
+    assert reply.status == 400, text
+    return ElementTree.fromstring(reply.body).findtext("Message")
 
 
-def put_everywhere(store, key, action):
-    """Returns the names that `status` has for these places."""
-    root, deny = root_of(store), on(key, action)
+@pytest.mark.parametrize("bad, reason", [
+    (statement("Deny", ["s3:GetObject", "s3:DeleteObjects"]), 'write "s3:DeleteObject"'),
+    (statement("Deny", "s4:GetObject"), 'write "s3:GetObject"'),
+    (statement("Deny", "iam:DeleteUsr"), 'write "iam:DeleteUser"'),
+    (statement("Deny", "s3:Remove*"), 'action "s3:Remove*" never occurs here'),
+    ({"Effect": "Allow", "NotAction": "s3:DeleteObjects", "Resource": "*"}, 'write "s3:DeleteObject"'),
+    (on("aws:SecureTranport"), 'write "aws:SecureTransport"'),
+    (on("aws:PrincipalTags/team"), 'write "aws:PrincipalTag/*"'),
+    (on("s3:x-amz-server-side-encryption-aws-kms-keyid", "s3:PutObject"), '-aws-kms-key-id"'),
+    (on("aws:usernam", effect="Allow", operator="StringNotEquals"), 'write "aws:username"'),
+    (on("jwt:groups"), 'key "jwt:groups" never occurs here'),
+    (on("aws:\x1b[2J"), 'key "aws:\\u001b[2J" never occurs here'),
+    (on("aws:username", value="${ aws:username }"), 'write "aws:username"'),
+    (on("s3:prefix"), 'key "s3:prefix" never occurs with s3:GetObject'),
+    (on("id.example.com:email"), "never occurs with s3:GetObject"),
+    (statement("Deny", "s3:GetObject", arn("b")), UNFIT + "; it needs arn:aws:s3:::BUCKET/*"),
+    (statement("Deny", ["s3:GetObject", "s3:ListBucket"], arn("b/*")), f'"s3:ListBucket" {UNFIT}'),
+    (statement("Deny", "godwit:AdminErase", arn("*")), UNFIT),
+    *((statement("Deny", "s3:*", arn(name)), "has a name that no bucket can have")
+      for name in ("b ", "b /*", " b*", "Photos/*", "a_b", "/b/*")),
+    (statement("Deny", "s3:*", arn("b/* ")), f'end in white space; write "{arn("b/*")}"'),
+    (statement("Deny", "s3:*", arn("logs/logs/a/*")), f'name twice; write "{arn("logs/a/*")}"')])
+def test_a_protection_that_cannot_work_is_refused(store, bad, reason):
+    assert reason in refusal(store, document(bad))
+
+
+def test_a_variable_needs_the_version(store):
+    text = json.dumps({"Statement": [statement("Deny", "s3:*", arn("b/${aws:username}/*"))]})
+    assert '"aws:username" is plain text' in refusal(store, text)
+
+
+def test_every_place_refuses(store):
+    root, deny = root_of(store), on("aws:SecureTranport")
     iam, text, path = root.iam, document(deny), policy_file(store, deny)
-    made(store, "user", "add", "ann", "--policy", path)
-    made(store, "key", "add", "ann", "--policy", path)
-    store.cli("group", "add", "staff", "--policy", path)
-    iam.create_group(GroupName="ops")
-    iam.put_group_policy(GroupName="ops", PolicyName="p",
-                         PolicyDocument=text.replace("Deny", "\\u0044eny"))
-    iam.create_role(RoleName="job", AssumeRolePolicyDocument=document(
-        on(key, "sts:AssumeRole", resource=None, Principal="*")))
-    iam.create_policy(PolicyName="shared", PolicyDocument=text)
-    unused = iam.create_policy(PolicyName="earlier", PolicyDocument=text)["Policy"]["Arn"]
-    iam.create_policy_version(PolicyArn=unused, SetAsDefault=True,
-                              PolicyDocument=document(on(key, action, "Allow")))
-    root.make_bucket("data", on(key, resource=arn("data/*"), Principal="*"))
-    return {"user ann", "a key of ann", "group staff", "group /ops, policy p",
-            "user /role:job", "user /policy:shared", "bucket data"}
+    made(store, "user", "add", "cay")
+    iam.create_user(UserName="dan")
+    root.make_bucket("doors")
+    for words in ["user", "policy", "cay"], ["key", "add", "cay"], ["group", "add", "staff"], ["account", "add", "shop"]:
+        done = store.cli(*words, "--policy", path, check=False)
+        assert done.returncode != 0 and done.stderr.count(b'write "aws:SecureTransport"') == 1, words
+    for call, fields in [
+            (iam.put_user_policy, dict(UserName="dan", PolicyName="p", PolicyDocument=text)),
+            (iam.create_policy, dict(PolicyName="shared", PolicyDocument=text)),
+            (iam.create_role, dict(RoleName="job", AssumeRolePolicyDocument=document(
+                on("aws:SecureTranport", "sts:AssumeRole", resource=None, Principal="*")))),
+            (root.sts.assume_role, dict(RoleArn="arn:xxx:xxx:xxx:xxxx", RoleSessionName="me", Policy=text)),
+            (root.s3.put_bucket_policy, dict(Bucket="doors", Policy=document(
+                on("aws:SecureTranport", resource=arn("doors/*"), Principal="*"))))]:
+        with pytest.raises(botocore.exceptions.ClientError, match='MalformedPolicy.*write "aws:SecureTransport"'):
+            call(**fields)
 
 
-def places(lines):
-    return {line.split(", statement")[0] for line in lines}
+def test_status_names_what_has_become_a_mistake_and_it_may_stay(store):
+    root = root_of(store)
+    root.make_bucket("data")
+    eve = root.iam.create_user(UserName="eve")["User"]["Arn"]
+
+    def put(*statements):
+        return store.raw().request("PUT", path="/data", query={"policy": ""}, body=document(*statements).encode())
+
+    def deny(user, path="data/*"):
+        return statement("Deny", "s3:GetObject*", arn(path), Principal={"AWS": user})
+
+    assert b"Invalid principal in policy" in put(deny(eve + "e")).body  # which makes Terraform try again
+    assert b"name twice" in put(deny("*", "data/data/*")).body
+    root.s3.put_object(Bucket="data", Key="data/k", Body=b"x")
+    old = deny(eve), deny("*", "data/data/*")
+    assert put(*old).status == 204 and status(store)["idle_denials"] == []
+
+    root.s3.delete_object(Bucket="data", Key="data/k")
+    root.iam.delete_user(UserName="eve")
+    eventually(lambda: len(status(store)["idle_denials"]) == 2, timeout=300)  # the server rests after a search
+    assert f'IDLE DENY  bucket data, statement 1: the principal "{eve}"' in store.cli("status", check=False).stdout.decode()
+    reply = put(on("aws:SourceVpc", resource=arn("data/*"), Principal="*"), *old)
+    assert reply.status == 204
+    assert unquote(reply.headers["x-godwit-warning"]) == 'statement 1: the key "aws:SourceVpc" never occurs here'
 
 
-def await_idle(store, ready):
-    """After a search, the server waits twenty times as long as that took."""
-    eventually(lambda: ready(status(store)["idle_denials"]), timeout=300)
-
-
-def test_status_names_idle_denies_and_stays_well(store):
-    assert status(store)["idle_denials"] == []
-    everywhere = put_everywhere(store, "aws:SourceVpc", "s3:GetObject")
-    await_idle(store, lambda lines: places(lines) == everywhere)
-    eventually(lambda: status(store)["redundancy"]["state"] != "checking")
-    assert ' bucket data, statement 1: the key "aws:SourceVpc" never occurs here\n' in store.cli(
-        "status").stdout.decode()
-    root_of(store).s3.delete_bucket_policy(Bucket="data")
-    await_idle(store, lambda lines: places(lines) == everywhere - {"bucket data"})
-
-    many = document(*(on(f"aws:Key{i}", resource=arn("data/*"), Principal="*") for i in range(60)))
-    reply = store.raw().request("PUT", path="/data", query={"policy": ""}, body=many.encode())
-    assert unquote(reply.headers["x-godwit-warning"]) == (
-        'statement 1: the key "aws:Key0" never occurs here')
-    await_idle(store, lambda lines: lines[-1].endswith(" more"))
-    *named, rest = status(store)["idle_denials"]
-    assert rest == f"and {len(everywhere) - 1 + 60 - len(named)} more"
+def test_a_declared_bucket_may_deny_a_declared_user(store, tmp_path):
+    fay = f"arn:aws:iam::{root_of(store).identity()['Account']}:user/fay"
+    path = tmp_path / "store.json"
+    buckets = {"declared": {"bucket_policy": json.loads(document(
+        statement("Deny", "s3:*", arn("declared/*"), Principal={"AWS": fay})))}}
+    path.write_text(json.dumps({"buckets": buckets}))
+    assert b"names nobody" in store.cli("apply", str(path), check=False).stderr
+    path.write_text(json.dumps({"buckets": buckets, "users": {"fay": {"policy": "readwrite"}}}))
+    store.cli("apply", str(path))
+    assert fay in root_of(store).s3.get_bucket_policy(Bucket="declared")["Policy"]

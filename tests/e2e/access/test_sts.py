@@ -27,7 +27,7 @@ from rig.util import need, refused, run
 
 from rig import wall_clock
 
-ROLE = "arn:aws:iam::000000000000:role/any"
+ROLE = "arn:xxx:xxx:xxx:xxxx"
 FORM = ("content-type", "application/x-www-form-urlencoded; charset=utf-8")
 
 

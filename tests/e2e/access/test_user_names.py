@@ -149,16 +149,15 @@ def status_says(store, text, expected=True):
     eventually(lambda: (text in store.cli("status", check=False).stdout.decode()) == expected, timeout=300)
 
 
-def test_a_deny_for_nobody_is_named(store, tmp_path):
+def test_a_principal_that_is_nobody_is_named(store, tmp_path):
     shop, short = add(store, "user add shop --account root --attach readonly"), "arn:aws:iam:::user/shop"
     arn = json.loads(principal(store.raw(), "photos", "shop").body)["arn"]
     assert json.loads(store.cli("user", "show", "shop", "--json").stdout)["arn"] == arn
-    assert arn in put_policy(store.raw(), "photos", "Deny", short)
-    status_says(store, f'IDLE DENY  bucket photos, statement 1: the principal "{short}" names nobody')
+    refused = store.raw().request("PUT", "photos", query={"policy": ""}, body=json.dumps(policy("photos", "Deny", short)).encode())
+    assert refused.code == "MalformedPolicy" and arn.encode() in refused.body
     assert put_policy(store.raw(), "photos", "Deny", arn) == "" and shop.get("photos", "a").status == 403
-    status_says(store, "names nobody", False)
     warned = apply(store, tmp_path, {"users": {"shop2": {}}, "buckets": {
-        "photos": {"bucket_policy": policy("photos", "Deny", [arn + "2", arn + "3"])}}})
+        "photos": {"bucket_policy": policy("photos", "Allow", [arn + "2", arn + "3"])}}})
     assert "shop3" in warned and "shop2" not in warned
     said(store, "user add shop")
     assert b"shop is ambiguous" in principal(store.raw(), "photos", "shop").body

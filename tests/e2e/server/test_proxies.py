@@ -4,17 +4,20 @@ proxies that it was told to trust; `mc admin` learns why it does not work.
 Method: a bucket's policy lets one address read, or only clients of HTTPS. The
 test is the proxy itself, from 127.0.0.1.
 """
+import contextlib
 import http.client
 import json
 import os
 import re
+import select
+import socket
+import time
 
 import pytest
 
 from rig import ROOT
 from rig.nginx import nginx
 from rig.server import Server, free_port, run_godwit
-from rig.util import eventually
 
 CLIENT = "192.0.2.7"
 
@@ -77,7 +80,10 @@ def test_the_scheme_is_what_the_proxy_says(behind, lines, status):
     assert get(behind, "secure", "X-Forwarded-Proto", *lines) == status
 
 
-def test_nginx_as_the_manual_sets_it_up(behind, tmp):
+def test_nginx_as_the_manual_sets_it_up(make_server, tmp):
+    behind = make_server("--trusted-proxy", "127.0.0.3")
+    guarded(behind)
+    assert get(behind, "near", "X-Forwarded-For", CLIENT) == 403  # as through a port that passes TCP on
     with open(os.path.join(ROOT, "docs/reference/APPS.md"),
               encoding="utf-8") as file:
         shown = re.search(r"    ignore_invalid.*?\n    }\n", file.read(), re.S)[0]
@@ -144,36 +150,61 @@ def test_nobody_else_is_believed(make_server, flags):
     assert get(store, "secure", "X-Forwarded-Proto", "https") == 403
 
 
-def advice_on_proxies(store):
-    done = store.cli("status", "--json")  # advice leaves the exit code 0
-    return [finding for finding in json.loads(done.stdout)["findings"] if "proxy-untrusted" in finding.values()]
+@pytest.mark.parametrize("source, header", [
+    ("127.0.0.7", "X-Forwarded-For"), ("127.0.0.7", "X-Real-IP"), ("127.0.0.7", "Forwarded"),
+    ("127.0.0.1", "X-Real-IP")])  # a trusted proxy, whose header is not read
+def test_an_unknown_address_passes_no_allow_and_meets_every_deny(behind, source, header):
+    s3 = behind.client()
+    s3.create_bucket(Bucket="inside")
+    read = {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject"}
+    denials = {"outside": {"NotIpAddress": {"aws:SourceIp": "127.0.0.0/8"}},
+               "listed": {"IpAddress": {"aws:SourceIp": CLIENT}},
+               "exact": {"StringEquals": {"aws:SourceIp": CLIENT}}}
+    s3.put_bucket_policy(Bucket="inside", Policy=json.dumps({"Statement": [
+        {**read, "Resource": "arn:aws:s3:::inside/allowed", "Condition": {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}},
+        {**read, "NotResource": "arn:aws:s3:::inside/allowed"},
+        *({**read, "Effect": "Deny", "Resource": f"arn:aws:s3:::inside/{key}", "Condition": condition}
+          for key, condition in denials.items())]}))
+
+    def answer(key, headers):
+        connection = http.client.HTTPConnection("127.0.0.1", behind.port, 60, (source, 0))
+        connection.request("GET", f"/inside/{key}", headers=headers)
+        with contextlib.closing(connection):
+            reply = connection.getresponse()
+            return reply.status, b"--trusted-proxy" in reply.read()
+
+    for key in "allowed", *denials, "open":
+        s3.put_object(Bucket="inside", Key=key, Body=b"1")
+        assert answer(key, {}) == (200, False), key
+        assert answer(key, {header: CLIENT}) == ((200, False) if key == "open" else (403, True)), key
 
 
-@pytest.mark.parametrize("header", ["X-Forwarded-For", "X-Real-IP", "Forwarded"])
-def test_a_policy_that_tests_an_untrusted_proxys_address_is_pointed_out(make_server, header):
-    store = make_server("--trusted-proxy", "10.1.0.0/16")
-    store.client().create_bucket(Bucket="guarded")
-    get(store, "near", header, CLIENT)  # no policy cares
-    guarded(store)
-    get(store, "near", "X-Other", CLIENT)  # no proxy is there
-    assert advice_on_proxies(store) == [] and "proxy-untrusted" not in store.log()
-    get(store, "near", header, CLIENT)
-    [advice] = eventually(lambda: advice_on_proxies(store))
-    assert advice["severity"] == "advice" and f"from 127.0.0.1 with the header {header.lower()}" in json.dumps(advice)
-    eventually(lambda: "--trusted-proxy" in store.log())
+def test_nginx_is_told_not_to_read_ahead(behind):
+    assert behind.raw().get("guarded", "near", headers=[("X-Forwarded-For", CLIENT)]).headers["x-accel-buffering"] == "no"
+    assert "x-accel-buffering" not in behind.raw().get("guarded", "near").headers
 
 
-def test_a_trusted_proxy_needs_no_advice(behind):
-    assert get(behind, "near", "X-Forwarded-For", CLIENT) == 200
-    assert advice_on_proxies(behind) == [] and "proxy-untrusted" not in behind.log()
+def test_an_upload_with_a_removed_key_is_answered_also_during_its_penalty(behind):
+    """A proxy takes a connection that ends without an answer for a failure of the server."""
+    def upload(sent):
+        with socket.create_connection(("127.0.0.1", behind.port), 60) as connection:
+            now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+            connection.sendall((
+                f"PUT /guarded/new HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: 192.0.2.99\r\nContent-Length: {1 << 30}\r\n"
+                f"x-amz-date: {now}\r\nx-amz-content-sha256: UNSIGNED-PAYLOAD\r\n"
+                f"Authorization: AWS4-HMAC-SHA256 Credential=removed/{now[:8]}/us-east-1/s3/aws4_request, "
+                f"SignedHeaders=host;x-amz-content-sha256;x-amz-date, Signature={'0' * 64}\r\n\r\n").encode())
+            while not select.select([connection], [], [], 0.5)[0]:
+                connection.sendall(b"x" * 1000)
+                sent.append(1000)
+            return connection.recv(12)
 
-
-def test_a_trusted_proxy_that_sends_another_header_is_pointed_out(make_server):
-    store = make_server("--trusted-proxy", "127.0.0.1")
-    guarded(store)
-    assert get(store, "near", "X-Real-IP", CLIENT) == 403
-    [advice] = eventually(lambda: advice_on_proxies(store))
-    assert "let the proxy send X-Forwarded-For" in json.dumps(advice)
+    sent = []  # which stays empty until an answer is held back
+    for _ in range(2000):
+        assert upload(sent) == b"HTTP/1.1 403"
+        if sent:
+            break
+    assert sent
 
 
 def test_a_proxy_is_named_by_its_address(tmp):

@@ -301,7 +301,8 @@ def object_acl(w, name):
     acl = w.acl(bucket)
     call.headers = grant_headers(w, acl)
     call.effect = sets(bucket.objects.get(key), "acl", acl)
-    call
+    if any(grantee in (m.EVERYBODY, m.SIGNERS) for grantee, _ in acl):
+        call.judge = every(call.judge, lambda c: m.publishes(c, bucket, key))
     # An object from before the bucket's rule on sealing keeps its ACL (POLICY.md).
     call.refused = lambda reply: reply.status == 403 and b"to be sealed" not in reply.body
     return unless_blocked(call, bucket, acl) if key in bucket.objects else call

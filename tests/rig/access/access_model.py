@@ -247,8 +247,9 @@ class Question:
 
 # ---- Buckets and objects ----
 
-def acl_gives(bucket: Bucket, acl: list, who: Entity, permission: str | None) -> bool:
-    grantees = [who] + [who.account] * who.outsider
+def acl_gives(bucket: Bucket, acl: list, q: Question, permission: str | None) -> bool:
+    who = q.who
+    grantees = [who] + [who.account] * (who.outsider or q.owners_rights)
     if "IgnorePublicAcls" not in bucket.block:
         grantees += [EVERYBODY] + [SIGNERS] * (who.kind != "anonymous")
     return bucket.acls and permission is not None and any(
@@ -270,9 +271,17 @@ def shares(q: Question, bucket: Bucket, permission: str | None) -> Verdict:
     blocked = not own and "RestrictPublicBuckets" in bucket.block and is_public(bucket.policy)
     if q.allows(bucket.policy) and not blocked:
         return Verdict(True, "bucket policy")
-    if not own and acl_gives(bucket, bucket.acl, q.who, permission):
+    if not own and acl_gives(bucket, bucket.acl, q, permission):
         return Verdict(True, "bucket acl")
     return NO
+
+
+def spelling_out(bucket: Bucket, policy: list | None) -> list | None:
+    """Step 4: what of an identity policy needs no grant from the bucket."""
+    if bucket.owner.kind != "tenant":
+        return policy
+    return [{**s, "Resource": named} for s in policy or []
+            if (named := [r for r in listed(s.get("Resource", [])) if r.startswith(S3 + bucket.name)])]
 
 
 def on_bucket(caller: Caller, action: str, bucket: Bucket, key: str | None = None,
@@ -290,7 +299,7 @@ def on_bucket(caller: Caller, action: str, bucket: Bucket, key: str | None = Non
         return Verdict(False, "bucket policy")
     if who.kind == "root":  # 4
         return Verdict(True, "root")
-    if not who.outsider and q.allows(who.identity):
+    if not who.outsider and q.allows(spelling_out(bucket, who.identity)):
         return Verdict(True, "user policy")
     if who.outsider and not (q.owners_rights or own and q.allows(bucket.policy)):  # 5
         return NO
@@ -303,7 +312,7 @@ def on_bucket(caller: Caller, action: str, bucket: Bucket, key: str | None = Non
         return grant
     if found.owner is who.account:
         return Verdict(q.owners_rights)
-    given = acl_gives(bucket, found.acl, who, OBJECT_ACL[action])
+    given = acl_gives(bucket, found.acl, q, OBJECT_ACL[action])
     return Verdict(True, "object acl") if given else NO
 
 
@@ -327,12 +336,23 @@ def may_know(caller: Caller, bucket: Bucket, key: str) -> Verdict:
 
 def uploads_acl(caller: Caller, bucket: Bucket, key: str, context: dict) -> Verdict:
     """What an upload with an ACL needs beside s3:PutObject (S3.md)."""
+    if not re.match("private|bucket-owner-", context.get("s3:x-amz-acl", "")):
+        return on_bucket(caller, "s3:PutObjectAcl", bucket, key, context, "WRITE")
     q = Question(caller, "s3:PutObjectAcl", f"{S3}{bucket.name}/{key}", context)
     if q.refusal() is not None or q.denies(bucket.policy):
         return NO
     upload = Question(caller, "s3:PutObject", q.resource, context)
     return Verdict(q.owners_rights or not caller.who.outsider
                    and shares(upload, bucket, "WRITE").allowed)
+
+
+def publishes(caller: Caller, bucket: Bucket, key: str) -> Verdict:
+    """What a public ACL needs beside s3:PutObjectAcl on the object (S3.md)."""
+    found = bucket.objects.get(key)
+    if not found or not bucket.acls or found.owner is bucket.owner or (
+            found.owner is not caller.who.account and caller.who.kind != "root"):
+        return YES
+    return on_bucket(caller, "s3:PutObjectAcl", bucket, key, permission="WRITE")
 
 
 def writer(caller: Caller, bucket: Bucket, gives_control: bool) -> Entity:

@@ -33,6 +33,9 @@ FREQUENT = (["GetObject"] * 6 + ["PutObject"] * 5 + ["AssumeRole", "PutObjectAcl
     DeleteObject DeleteObjects ListObjectsV2 GetObjectAcl PutObjectTagging PostObject
     EdgeBatch Website GetObjectAttributes UploadPartCopy Status iam:GetUser""".split())
 
+# No policy is asked about these, so the store refuses one that tries to exempt them.
+UNDENIABLE = ("EndSession", "Sts", "AssumeRoleWithLDAPIdentity", "AssumeRoleWithAuthorizationCode")
+
 
 class World:
     def __init__(self, seed, *flags):
@@ -225,7 +228,7 @@ class World:
             s["NotResource" if self.chance(0.08) else "Resource"] = self.some(resources, 3)
         if self.chance(0.5 if s["Effect"] == "Deny" else 0.2):
             s["Condition"] = self.condition(bool(resources))
-        return s
+        return workable(s) if resources and s["Effect"] == "Deny" and "Action" in s else s
 
     def policy(self, broad=False):
         """A broad policy starts by allowing everything, which suits a restriction."""
@@ -568,7 +571,7 @@ class World:
         for name, draw in CALLS.items():
             call = draw(self)
             for member, actions in ("NotAction", call.actions[-1:]), ("Action", call.actions):
-                if actions:
+                if actions and (member == "Action" or name not in UNDENIABLE):
                     policy = [{"Effect": "Allow", member: actions, "Resource": "*"}]
                     caller.who.policies = {"first": policy}
                     self.as_root("POST", "/-/users",
@@ -586,6 +589,19 @@ class World:
                     self.check(name, other, call)
                 if self.seen[name, True] and self.seen[name, False]:
                     break
+
+
+def workable(deny):
+    """The store refuses a Deny with an action that fits no resource, or with a key that no action has."""
+    having = {"s3:prefix": "s3:ListBucket", "s3:ExistingObjectTag/colour": "s3:GetObject"}
+    actions = deny["Action"] + [having[key] for _, key, _ in m.conditions(deny) if key in having]
+    resources = deny.get("Resource")
+    if resources is None or "*" in resources:
+        return {**deny, "Action": actions}
+    if any(action != "*" and not action.startswith("s3:") for action in actions):
+        return {**deny, "Action": actions, "Resource": [*resources, "*"]}
+    bucket = next((r.split("/")[0] for r in resources if r.startswith(m.S3)), m.S3 + "*")
+    return {**deny, "Action": actions, "Resource": [*resources, bucket, bucket + "/pub/*"]}
 
 
 def full_name(who):

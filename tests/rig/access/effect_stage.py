@@ -25,6 +25,13 @@ KEYS = [key.replace("*", EXAMPLES.get(key, "colour")) for key, actions in TABLE.
 ALLOW_ALL = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 
 
+def implied_by(way, effect):
+    """A public grant in the request's own headers also counts as its canned ACL."""
+    grant = (way.form or way.headers).get("x-amz-grant-read", "")
+    is_public = "AuthenticatedUsers" in grant and effect.values.get("s3:x-amz-grant-read") == grant
+    return {"s3:x-amz-acl": "authenticated-read"} if is_public else effect.implied
+
+
 class Stage:
     """The callers are "user", "url" and "session" for the user ann, "anonymous" and "device"."""
 
@@ -123,7 +130,7 @@ class Stage:
         context = self.context(caller, way)
         return [(e.action, {key: value for key, value in {**context, **e.values, **more}.items()
                             if has_key(e.action, key)})
-                for e in way.effects for more in [{}] + [e.implied] * bool(e.implied)]
+                for e in way.effects for more in [{}] + [implied_by(way, e)] * bool(implied_by(way, e))]
 
     # ---- Requests ----
 
@@ -131,7 +138,16 @@ class Stage:
         self.admin("/-/users", {"update": ""}, name="/ann", policy=document(statements))
 
     def allows(self, caller, way, statements):
-        """Takes the way under a policy with these statements."""
+        """Takes the way under a policy with these statements. A Deny that the store refuses
+        is left out, so the caller checks that it could not have matched."""
+        try:
+            return self.allows_under(caller, way, statements)
+        except AssertionError as refusal:
+            if "never occurs with" not in str(refusal):
+                raise
+        return self.allows_under(caller, way, [s for s in statements if s["Effect"] != "Deny"])
+
+    def allows_under(self, caller, way, statements):
         if caller in ("anonymous", "device"):
             bucket = way.path.split("/")[1]
             self.as_root("PUT", "/" + bucket, {"policy": ""}, body=document([

@@ -7,6 +7,8 @@ from fnmatch import fnmatchcase
 
 from botocore import xform_name
 
+from botocore.exceptions import ClientError
+
 from rig.access import access_model
 from rig.access.issuer import Issuer
 from rig.access.key_table import ROOT
@@ -75,6 +77,14 @@ class Stage:
             **{k: v for k, v in values.items() if members and k in members.members})
 
     def give(self, action, statements):
+        """A Deny that the store refuses is left out, so the caller checks that it could not have matched."""
+        try:
+            self.put(action, statements)
+        except ClientError as refusal:
+            assert "never occurs with" in str(refusal)
+            self.put(action, [s for s in statements if s["Effect"] != "Deny"])
+
+    def put(self, action, statements):
         """A token is judged by the trust policy alone."""
         if action in OF_STS:
             self.root.iam.update_assume_role_policy(RoleName="it", PolicyDocument=document(*(

@@ -107,7 +107,7 @@ class Proxy(SetUp):
         super().__init__(*arguments, **more | {"tls_ca": str(self.folder / "ca.crt")})
 
     def command(self, *more: str) -> list[str]:
-        return super().command("--trusted-proxy", "127.0.0.1", "--region", setups.REGION,
+        return super().command("--trusted-proxy", "127.0.0.3", "--region", setups.REGION,
                                "--admin-listen", f"127.0.0.1:{self.admin_port}", *more)
 
     def start(self, timeout: float = 60, wait: bool = True) -> Server:
@@ -226,7 +226,7 @@ class Cluster(Three):
     """nginx sends each request to the next server."""
 
     def flags_of(self, number: int) -> list[str]:
-        return [*super().flags_of(number), "--trusted-proxy", "127.0.0.1"]
+        return [*super().flags_of(number), "--trusted-proxy", "127.0.0.3"]
 
     def cli(self, *arguments: str, **more: Any) -> subprocess.CompletedProcess[Any]:
         if arguments[:2] == ("job", "pause"):

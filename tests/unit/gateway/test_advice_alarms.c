@@ -17,14 +17,12 @@
 #include "base/files/fs.h"
 #include "base/monitor/alarm.h"
 #include "base/text.h"
-#include "gateway/access/untrusted_proxy.h"
 #include "store/jobs/jobs.h"
 
 #define ROW "\n| `"
 
-/* Only the kinds of linked files are known, and these bring in all of them. */
+/* Only the kinds of linked files are known, and this brings in all of them. */
 void (*const links_all_jobs)(struct store *store) = jobs_start;
-void (*const links_the_gateways)(uint64_t now_ms) = untrusted_proxy_tick;
 
 static void the_manual_marks_exactly_the_kinds_that_are_advice(void **state)
 {
