@@ -94,7 +94,7 @@ const struct config_row server_table[] = {
         "\"default\" when it joins."),
     ROW("name", STRING, name, NULL, 0, 0, "NAME",
         "The server's name; by default the host name plus four digits."),
-    ROW("roles", STRING, roles, "gateway,node,meta", 0, 0, "LIST",
+    ROW("roles", NAMES, roles, "gateway,node,meta", 0, 0, "LIST",
         "The server's roles: gateway serves requests, node stores shards, and "
         "meta can be a Raft voter. They are fixed when it joins."),
     ROW("repair-after", DURATION, repair_after_ms, "10m", 1000, 365 * DAY,

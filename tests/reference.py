@@ -29,7 +29,8 @@ from rig.beside_minio import listed
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 MADE = "<!-- Made by tests/reference.py. -->"
 VALUES = """\
-Each option is a flag, or a line `key = value` in the file of `--config FILE`; flags win, but a repeatable one adds to the file's values. Brackets
+Each option is a flag, or a line `key = value` in the file of `--config FILE`; flags win, but a repeatable one adds to the file's values, except for `roles`.
+The server refuses two different values of any other option in the file, or among the flags. Brackets
 give the default, then the range. In a file, only `#` begins a comment, and only double quotes enclose a value.
 So a command that itself begins and ends with a double quote needs a further pair around it.
 Like Godwit's other text files, the file must be UTF-8. It may have a byte-order mark, and its lines may end in CR LF.

@@ -14,7 +14,7 @@
 #include "base/settings/typed.h"
 #include "base/text.h"
 
-#define ROWS_MAX 256    /* whose repetition in a file is noticed */
+#define ROWS_MAX 256    /* of a table */
 #define KEY_ENDS " \t:" /* what other formats put after a key */
 #define HELP_COLUMN 28 /* where help's sentences start */
 #define HELP_WIDTH 79  /* and where they end */
@@ -153,7 +153,7 @@ static int set_row(const struct config_row *row, void *config,
 {
     char **text;
 
-    CHECK(row->type <= CONFIG_LIST);
+    CHECK(row->type <= CONFIG_NAMES);
     switch (row->type) {
         case CONFIG_BOOL:
             return set_bool(row, config, shown, value, err);
@@ -162,11 +162,8 @@ static int set_row(const struct config_row *row, void *config,
         case CONFIG_DURATION:
             return set_number(row, config, shown, value, err);
         case CONFIG_STRING:
+        case CONFIG_NAMES:
             text = field_of(row, config);
-            if (row->max == 1 && *text != NULL && strcmp(*text, value) != 0) {
-                return err_set(err, ERR_BAD_INPUT, "%s: may be given only once",
-                               shown);
-            }
             free(*text);
             *text = mem_strdup(value);
             return 0;
@@ -189,6 +186,7 @@ static void zero_row(const struct config_row *row, void *config)
             *(uint64_t *)field_of(row, config) = 0;
             break;
         case CONFIG_STRING:
+        case CONFIG_NAMES:
             *(char **)field_of(row, config) = NULL;
             break;
         case CONFIG_LIST:
@@ -213,7 +211,7 @@ void config_init(const struct config_row *table, void *config)
 void config_free(const struct config_row *table, void *config)
 {
     for (const struct config_row *row = table; row->key != NULL; row++) {
-        if (row->type == CONFIG_STRING) {
+        if (row->type == CONFIG_STRING || row->type == CONFIG_NAMES) {
             free(*(char **)field_of(row, config));
             zero_row(row, config);
         } else if (row->type == CONFIG_LIST) {
@@ -235,6 +233,98 @@ int config_set(const struct config_row *table, void *config, const char *key,
     return set_row(row, config, key, value, err);
 }
 
+/* A command line or a file that is being read. */
+struct source {
+    const struct config_row *table;
+    void *config;
+    enum config_repeats repeats;
+    bool has_set[ROWS_MAX];
+};
+
+/* Rows with one offset are names of one setting, and share a mark. */
+static bool *mark_of(struct source *s, const struct config_row *row)
+{
+    size_t first = 0;
+
+    while (s->table[first].offset != row->offset) {
+        first++;
+    }
+    CHECK(first < ROWS_MAX); /* the tables are constants of the program */
+    return &s->has_set[first];
+}
+
+/* Compares meanings, so that 1h is 60m. */
+[[nodiscard]] static int compare_value(const struct config_row *row,
+                                       void *config, const char *shown,
+                                       const char *value, bool *is_same,
+                                       struct err *err)
+{
+    const void *field = field_of(row, config);
+    struct config_row alone = *row;
+    union {
+        bool flag;
+        uint64_t number;
+    } parsed = {};
+
+    CHECK(row->type != CONFIG_LIST); /* a list takes every value */
+    if (row->type == CONFIG_STRING || row->type == CONFIG_NAMES) {
+        *is_same = strcmp(*(char *const *)field, value) == 0;
+        return 0;
+    }
+    alone.offset = 0;
+    if (set_row(&alone, &parsed, shown, value, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    *is_same = row->type == CONFIG_BOOL
+                   ? parsed.flag == *(const bool *)field
+                   : parsed.number == *(const uint64_t *)field;
+    return 0;
+}
+
+/* An empty value means "none", which contradicts any name. */
+static bool add_names(const struct config_row *row, void *config,
+                      const char *more)
+{
+    char **names = field_of(row, config), *before;
+
+    if (row->type != CONFIG_NAMES || **names == '\0' || *more == '\0') {
+        return false;
+    }
+    before = *names;
+    *names = mem_printf("%s,%s", before, more);
+    free(before);
+    return true;
+}
+
+/* The messages show no value, because it may be a secret. */
+[[nodiscard]] static int take_value(struct source *s,
+                                    const struct config_row *row,
+                                    const char *shown, const char *value,
+                                    struct err *err)
+{
+    bool *has_set = mark_of(s, row), is_same;
+
+    if (!*has_set || row->type == CONFIG_LIST) {
+        *has_set = true;
+        return set_row(row, s->config, shown, value, err);
+    }
+    if (compare_value(row, s->config, shown, value, &is_same, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    if (is_same || add_names(row, s->config, value)) {
+        return 0;
+    }
+    if (s->repeats == CONFIG_REPEAT_FAILS) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: is given twice, with different values", shown);
+    }
+    if (s->repeats == CONFIG_REPEAT_WARNS) {
+        log_line(LOG_WARN, "a setting is repeated, and its last value counts",
+                 "setting", row->key, nullptr);
+    }
+    return set_row(row, s->config, shown, value, err);
+}
+
 /* @flag (without its dashes and value) as a row; *@negated for --no-key. */
 static const struct config_row *flag_row(const struct config_row *table,
                                          const char *flag, bool *negated)
@@ -254,8 +344,7 @@ static const struct config_row *flag_row(const struct config_row *table,
 
 /* One flag, @arg; @next (or NULL) stands after it. *@used_next is set when it
  * was the flag's value. */
-static int set_flag(const struct config_row *table, void *config,
-                    const char *arg, const char *next, bool *used_next,
+static int set_flag(struct source *s, const char *arg, const char *next, bool *used_next,
                     struct err *err)
 {
     const char *equals = strchr(arg, '=');
@@ -263,12 +352,12 @@ static int set_flag(const struct config_row *table, void *config,
     char *shown = mem_strndup(arg, shown_len);
     const char *value = equals != NULL ? equals + 1 : NULL;
     bool negated;
-    const struct config_row *row = flag_row(table, shown + 2, &negated);
+    const struct config_row *row = flag_row(s->table, shown + 2, &negated);
     int rc;
 
     *used_next = false;
     if (row == NULL) {
-        rc = unknown_key(table, "--", shown + 2, err);
+        rc = unknown_key(s->table, "--", shown + 2, err);
         goto done;
     }
     if (negated && value != NULL) {
@@ -290,7 +379,7 @@ static int set_flag(const struct config_row *table, void *config,
         value = next;
         *used_next = true;
     }
-    rc = set_row(row, config, shown, value, err);
+    rc = take_value(s, row, shown, value, err);
 done:
     free(shown);
     return rc;
@@ -299,6 +388,15 @@ done:
 int config_args(const struct config_row *table, void *config, int argc,
                 char **argv, int *rest, struct err *err)
 {
+    return config_args_with(table, config, CONFIG_REPEAT_FAILS, argc, argv,
+                            rest, err);
+}
+
+int config_args_with(const struct config_row *table, void *config,
+                     enum config_repeats repeats, int argc, char **argv,
+                     int *rest, struct err *err)
+{
+    struct source s = {.table = table, .config = config, .repeats = repeats};
     char **others = mem_calloc((size_t)argc + 1, sizeof others[0]);
     int count = 0;
     bool flags = true;
@@ -315,7 +413,7 @@ int config_args(const struct config_row *table, void *config, int argc,
             others[count++] = argv[i];
             continue;
         }
-        rc = set_flag(table, config, argv[i], i + 1 < argc ? argv[i + 1] : NULL,
+        rc = set_flag(&s, argv[i], i + 1 < argc ? argv[i + 1] : NULL,
                       &used_next, err);
         if (rc != 0) {
             free(others);
@@ -367,9 +465,7 @@ static int refuse_line(const char *line, struct err *err)
                    (int)len, line, line[len] != '\0' ? " ..." : "");
 }
 
-/* @seen has a flag for each row of @table that the file has set. */
-static int set_line(const struct config_row *table, void *config, char *line,
-                    bool *seen, struct err *err)
+static int set_line(struct source *s, char *line, struct err *err)
 {
     const struct config_row *row;
     char *equals;
@@ -392,30 +488,24 @@ static int set_line(const struct config_row *table, void *config, char *line,
     *equals = 0;
     value = text_file_trim_line(equals + 1);
     line = text_file_trim_line(line);
-    row = find_row(table, line);
+    row = find_row(s->table, line);
     len = strlen(value);
     if (len >= 2 && value[0] == '"' && value[len - 1] == '"') {
         value[len - 1] = 0;
         value++;
     }
-    if (row != NULL && row->type != CONFIG_LIST && row - table < ROWS_MAX) {
-        if (seen[row - table]) {
-            log_line(LOG_WARN,
-                     "a setting is repeated, and its last value counts",
-                     "setting", line, NULL);
-        }
-        seen[row - table] = true;
-    }
-    return config_set(table, config, line, value, err);
+    return row != nullptr ? take_value(s, row, line, value, err)
+                          : unknown_key(s->table, "", line, err);
 }
 
-int config_text(const struct config_row *table, void *config, const char *path,
-                char *text, struct err *err)
+int config_text(const struct config_row *table, void *config,
+                enum config_repeats repeats, const char *path, char *text,
+                struct err *err)
 {
-    bool seen[ROWS_MAX] = {false};
+    struct source s = {.table = table, .config = config, .repeats = repeats};
 
     for (unsigned number = 1; text != nullptr; number++) {
-        int rc = set_line(table, config, strsep(&text, "\n"), seen, err);
+        int rc = set_line(&s, strsep(&text, "\n"), err);
 
         if (rc != 0) {
             return err_wrap(err, rc, "%s:%u", path, number);
@@ -433,7 +523,7 @@ int config_file(const struct config_row *table, void *config, const char *path,
     if (rc != 0) {
         return rc;
     }
-    return config_text(table, config, path, (char *)text.data, err);
+    return config_text(table, config, CONFIG_REPEAT_FAILS, path, (char *)text.data, err);
 }
 
 static bool is_number(const struct config_row *row)
@@ -446,7 +536,7 @@ static bool is_number(const struct config_row *row)
 static void describe(const struct config_row *row, struct buf *b)
 {
     buf_str(b, row->help);
-    if (row->type == CONFIG_LIST) {
+    if (row->type == CONFIG_LIST || row->type == CONFIG_NAMES) {
         buf_str(b, " May be repeated.");
     }
     if (is_number(row) && row->max != 0) {

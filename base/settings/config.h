@@ -5,8 +5,11 @@
  * and help text. The table drives the parsing of flags and of files with "key =
  * value" lines, the range checks, --help and the man page. In a file, '#' at
  * the start of a line or after a space starts a comment, except inside double
- * quotes. If a setting is given twice, the later value replaces the earlier
- * one, except that a CONFIG_LIST collects all values.
+ * quotes.
+ *
+ * A command line and a file are each one source. A later source replaces the
+ * values of an earlier one, but adds to a CONFIG_LIST. Within one source, a
+ * list or names add up, and any other setting may have only one value.
  *
  * The struct owns its strings, and config_free frees them.
  * Threads: call these functions only at startup.
@@ -28,6 +31,16 @@ enum config_type {
     CONFIG_DURATION, /* uint64_t, in ms; parsed by typed_duration_ms */
     CONFIG_STRING,   /* char * */
     CONFIG_LIST,     /* struct config_list; the flag may be repeated */
+    CONFIG_NAMES,    /* char *, with commas; the flag may be repeated */
+};
+
+/* What two different values of one setting in one source lead to. */
+enum config_repeats {
+    CONFIG_REPEAT_FAILS,
+    /* The last value counts. This is for settings that nobody can correct, such
+     * as those of a device. */
+    CONFIG_REPEAT_WARNS,
+    CONFIG_REPEAT_PASSES, /* the same, for a second reading */
 };
 
 struct config_list {
@@ -42,8 +55,7 @@ struct config_row {
     size_t offset;     /* offsetof in the struct */
     const char *deflt; /* the default as text; NULL means zero or empty */
     /* The smallest and largest values that a numeric setting accepts. A @max of
-     * 0 means no upper bound. A CONFIG_STRING with a @max of 1 refuses a second
-     * value, which suits a selector of what is deleted. */
+     * 0 means no upper bound. */
     uint64_t min, max;
     /* The value's placeholder in the help, such as "ADDR:PORT". */
     const char *arg;
@@ -70,6 +82,9 @@ int config_set(const struct config_row *table, void *config, const char *key,
  * flags before the invalid one have already been stored in @config. */
 int config_args(const struct config_row *table, void *config, int argc,
                 char **argv, int *rest, struct err *err);
+[[nodiscard]] int config_args_with(const struct config_row *table, void *config,
+                                   enum config_repeats repeats, int argc,
+                                   char **argv, int *rest, struct err *err);
 
 #define CONFIG_FILE_MAX ((size_t)1 << 20)
 
@@ -78,8 +93,8 @@ int config_args(const struct config_row *table, void *config, int argc,
 int config_file(const struct config_row *table, void *config, const char *path,
                 struct err *err);
 /* The same for @text, which was read from @path. It overwrites the text. */
-int config_text(const struct config_row *table, void *config, const char *path,
-                char *text, struct err *err);
+int config_text(const struct config_row *table, void *config,
+                enum config_repeats repeats, const char *path, char *text, struct err *err);
 
 /* These functions append a description of the settings to @out: config_help as
  * text for --help, and config_man as roff for a man page. */

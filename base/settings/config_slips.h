@@ -8,14 +8,8 @@
 #ifndef GODWIT_BASE_SETTINGS_CONFIG_SLIPS_H
 #define GODWIT_BASE_SETTINGS_CONFIG_SLIPS_H
 
-struct config_row;
-
 /* Returns why @name, which is to be redacted or revealed, probably matches
  * nothing that it is meant to, or NULL. */
 const char *config_slips_in_name(const char *name);
-
-/* Warns on stderr of each option in @argv whose value a later one replaces. */
-void config_slips_warn_of_repeats(const struct config_row *table, int argc,
-                                  char *const *argv);
 
 #endif

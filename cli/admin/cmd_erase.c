@@ -46,7 +46,7 @@ struct options {
 };
 
 static const struct config_row table[] = {
-    CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 1, "ID",
+    CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
             "Erase only this version of the key. Default: all versions."),
     CLI_FLAG(
         "hide-older", hide_older,
@@ -56,13 +56,13 @@ static const struct config_row table[] = {
         "recursive", recursive,
         "Erase all keys with this prefix: ann also takes anna/, and ann/ does "
         "not. If you give only s3://BUCKET, erase everything in the bucket."),
-    CLI_ROW(struct options, "subject", STRING, subject, NULL, 0, 1,
+    CLI_ROW(struct options, "subject", STRING, subject, NULL, 0, 0,
             "[FIELD=]VALUE",
             "Erase all objects of the bucket whose metadata header "
             "x-amz-meta-FIELD equals VALUE. If you omit FIELD, it is taken "
             "from the setting \"subject\" in the bucket's policy. A VALUE that "
             "contains = needs its FIELD."),
-    CLI_ROW(struct options, "device", STRING, device, NULL, 0, 1, "NAME",
+    CLI_ROW(struct options, "device", STRING, device, NULL, 0, 0, "NAME",
             "Erase every object that this device delivered to the bucket."),
     CLI_TEXT("names", names, "FILE",
              "The names of the objects are sealed with the identity in FILE. "

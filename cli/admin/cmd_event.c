@@ -36,7 +36,7 @@ static const struct config_row table[] = {
              "target add: the secret that signs messages (16 to 256 bytes). By "
              "default a new target gets a random secret, which the command "
              "prints. An existing target keeps its secret."),
-    CLI_TEXT(
+    CLI_NAMES(
         "users", users, "LIST",
         "target add: the accounts and users (ACCOUNT/NAME, or /NAME in "
         "root's account) who may send events to the target, separated by "

@@ -33,7 +33,7 @@ static const struct config_row table[] = {
     CLI_TEXT("oidc", oidc, "URL",
              "add, set: the issuer of an OpenID Connect provider, or the URL "
              "of its discovery document."),
-    CLI_TEXT("client-id", clients, "LIST",
+    CLI_NAMES("client-id", clients, "LIST",
              "add, set: the accepted audiences (aud) of the provider's tokens, "
              "separated by commas. The console uses the first."),
     CLI_TEXT("client-secret-file", secret_file, "FILE",
@@ -41,7 +41,7 @@ static const struct config_row table[] = {
     CLI_TEXT("jwks", jwks, "FILE|URL",
              "add, set: the issuer's signing keys (JWKS), if OpenID Connect "
              "discovery cannot find them."),
-    CLI_TEXT("hosts", hosts, "LIST",
+    CLI_NAMES("hosts", hosts, "LIST",
              "add, set: other hosts than the issuer's on which the provider "
              "has its keys or its token endpoint, separated by commas."),
     CLI_TEXT("policy-claim", policy_claim, "CLAIM",
@@ -99,7 +99,7 @@ static const struct config_row table[] = {
              "map, unmap: match the person with this DN.\n"
              "test: a login name.\n"
              "sign-out: a login name, a token's sub, or the audit log's name."),
-    CLI_TEXT(
+    CLI_NAMES(
         "attach", attach, "LIST",
         "map: the policies to grant. Name managed policies of root's account, "
         "or " READY_POLICY_NAMES "."),

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/files/text_file.h"
 #include "base/json/json_write.h"
+#include "base/mem.h"
 #include "cli/admin/ready_policy.h"
 #include "cli/admin/user_record.h"
 #include "cli/frame/answer.h"
@@ -51,14 +52,13 @@ static const struct config_row user_table[] = {
     CLI_TEXT("account", account, "NAME",
              "add: create the user within this account, such as root. The user "
              "may do only what its policies allow."),
-    CLI_TEXT("attach", attach, "NAMES",
-             "add: with --account, attach these managed or ready-made "
-             "policies, separated by commas.\n"
-             "policy: attach these managed or ready-made policies, separated "
-             "by commas."),
-    CLI_TEXT("detach", detach, "NAMES",
-             "policy: detach these policies, separated by commas. Only the "
-             "last --detach counts."),
+    CLI_NAMES("attach", attach, "NAMES",
+              "add: with --account, attach these managed or ready-made "
+              "policies, separated by commas.\n"
+              "policy: attach these managed or ready-made policies, separated "
+              "by commas."),
+    CLI_NAMES("detach", detach, "NAMES",
+              "policy: detach these policies, separated by commas."),
     CLI_FLAG("clear", clear,
              "policy: remove the policy that --policy has set."),
     CLI_ADMIN_ROWS(struct options),
@@ -239,6 +239,27 @@ static int add(const struct options *o, const char *path,
     return answer_end(&o->common, &a, print_new_key, rc);
 }
 
+/* Returns true if the lists @a and @b, which may be NULL, share a name. */
+static bool share_name(const char *a, const char *b)
+{
+    char *names = mem_strdup(a != nullptr ? a : ""), *rest = names;
+    char *others = mem_printf(",%s,", b != nullptr ? b : "");
+    bool shared = false;
+
+    cli_tidy_list(names);
+    cli_tidy_list(others);
+    while (rest != nullptr && !shared) {
+        const char *name = strsep(&rest, ",");
+        char *item = mem_printf(",%s,", name);
+
+        shared = *name != '\0' && strstr(others, item) != nullptr;
+        free(item);
+    }
+    free(names);
+    free(others);
+    return shared;
+}
+
 static int set_policy(const struct options *o, const char *name,
                       struct err *err)
 {
@@ -407,6 +428,9 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
         /* The server would take such a request for --clear. */
         rc = err_set(err, ERR_BAD_INPUT,
                      "--attach and --detach need the name of a policy");
+    } else if (share_name(o->attach, o->detach)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--attach and --detach name the same policy");
     } else if (strcmp(argv[1], "add") == 0 && rest == 2) {
         o->kind = o->account == NULL ? "colleague" : NULL;
         rc = add_name(o, argv[2], err);

@@ -78,7 +78,7 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "pid", UINT, pid, "0", 0, 4194304, "PID",
             "Report the resource use of the process with this id. Use it for "
             "servers other than Godwit."),
-    CLI_TEXT("servers", servers, "URL,...",
+    CLI_NAMES("servers", servers, "URL,...",
              "Report the total resource use of these servers. Default: the one "
              "at --endpoint."),
     CLI_FLAG(

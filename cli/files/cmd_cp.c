@@ -27,7 +27,7 @@ struct options {
              verb " everything below a folder or prefix; -r for short."),      \
         CLI_ROW(struct options, "clobber", BOOL, c.copy.clobber, "true", 0, 0, \
                 NULL, "Replace existing files and objects."),                  \
-        CLI_ROW(struct options, "where", STRING, c.copy.where, NULL, 0, 1,     \
+        CLI_ROW(struct options, "where", STRING, c.copy.where, NULL, 0, 0,     \
                 "EXPRESSION",                                                  \
                 "With -r: take only the objects that this expression of "      \
                 "godwit find selects."),                                       \
@@ -38,7 +38,7 @@ static const struct config_row cp_table[] = {
     ROWS("Copy"),
     CLI_TEXT("version-id", c.copy.version, "ID",
              "Copy this version of a single object."),
-    CLI_ROW(struct options, "subject", STRING, c.copy.subject, NULL, 0, 1,
+    CLI_ROW(struct options, "subject", STRING, c.copy.subject, NULL, 0, 0,
             "[FIELD=]VALUE",
             "With -r: export every version that godwit erase --subject would "
             "erase into "

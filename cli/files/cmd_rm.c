@@ -37,7 +37,7 @@ static const struct config_row table[] = {
         "force", force,
         "Do not ask for confirmation, and succeed even if there is nothing "
         "to remove."),
-    CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 1, "ID",
+    CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
             "Permanently remove this version of a single KEY."),
     FILTER_ROWS(struct options, filter),
     OUTCOME_ROWS(struct options),

@@ -7,11 +7,12 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/files/folder_lock.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
-#include "base/settings/config_slips.h"
+#include "base/names.h"
 #include "base/settings/spelling.h"
 #include "base/text.h"
 #include "cli/frame/help.h"
@@ -24,6 +25,8 @@
 
 #define ENDPOINT "http://127.0.0.1:9000"
 #define BUCKET_MAX 63
+
+constexpr size_t GIVEN_MAX = 256;
 
 /* ---- options ---- */
 
@@ -148,10 +151,6 @@ int cli_flags(const struct cli_command *c, void *options, int argc, char **argv,
     add_other_names(c, awscli_names, &rows);
     add_other_names(c, c->other_names, &rows);
     buf_append(&rows, row, sizeof *row);
-    if (err != NULL) { /* without it, the caller only looks ahead */
-        config_slips_warn_of_repeats((const void *)rows.data, argc - 1,
-                                     argv + 1);
-    }
     rc = config_args((const void *)rows.data, options, argc - 1, argv + 1, rest,
                      err);
     buf_free(&rows);
@@ -166,6 +165,32 @@ static int respell(const struct cli_command *c, char **words, int count,
 
     free(usage);
     return rc;
+}
+
+static const char *given_keys[GIVEN_MAX + 1];
+
+bool cli_is_given(const char *key)
+{
+    return names_have(given_keys, key);
+}
+
+/* No value begins with two dashes, unless it follows an equals sign. */
+static void note_given(const struct cli_command *c, char *const *words,
+                       int count)
+{
+    size_t known = 0;
+
+    memset(given_keys, 0, sizeof given_keys);
+    for (int i = 0; i < count && strcmp(words[i], "--") != 0; i++) {
+        const struct config_row *row = text_starts(words[i], "--")
+                                           ? syntax_option(c, words[i] + 2)
+                                           : nullptr;
+
+        if (row != nullptr && !cli_is_given(row->key)) {
+            CHECK(known < GIVEN_MAX); /* no table has as many rows */
+            given_keys[known++] = row->key;
+        }
+    }
 }
 
 bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
@@ -192,6 +217,7 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
     }
     /* Reading the options removes them from @argv. */
     options_fit = syntax_check_options(c, argv + 1, argc - 1, &misplaced) == 0;
+    note_given(c, argv + 1, argc - 1);
     config_init(c->table, options);
     if (slips_check_options(c, argv + 1, argc - 1, &err) != 0 ||
         cli_flags(c, options, argc, argv, rest, &err) != 0 ||
@@ -286,6 +312,16 @@ int cli_place(const struct cli_options *o, struct credentials *out,
     return 0;
 }
 
+[[nodiscard]] static int check_trust(const struct cli_options *o,
+                                     struct err *err)
+{
+    if (o->insecure && o->ca != nullptr) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--ca and --insecure exclude each other");
+    }
+    return 0;
+}
+
 int cli_credentials(const struct cli_options *o, struct credentials *out,
                     struct err *err)
 {
@@ -294,8 +330,12 @@ int cli_credentials(const struct cli_options *o, struct credentials *out,
                either(variable("AWS_REGION"), variable("AWS_DEFAULT_REGION")));
     struct credentials place = {0};
     struct http_endpoint e;
-    int rc = cli_place(o, &place, err);
+    int rc;
 
+    if (check_trust(o, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    rc = cli_place(o, &place, err);
     if (rc == 0) {
         rc = http_endpoint_parse(place.endpoint, &e, err);
     }
@@ -367,6 +407,14 @@ static int open_local(const struct cli_options *o,
     char *path;
     int rc;
 
+    if (o->profile != nullptr) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--data and --profile exclude each other, because each "
+                       "names a store and its keys");
+    }
+    if (check_trust(o, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
     path = mem_printf("%s/control", o->data);
     rc = credentials_of_file(path, &keys, err);
     if (rc == ERR_NOT_FOUND && runs_read_only(o->data)) {

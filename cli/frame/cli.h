@@ -118,6 +118,8 @@ struct cli_options {
     CLI_ROW(struct options, key, STRING, field, NULL, 0, 0, arg, help)
 #define CLI_LIST(key, field, arg, help) \
     CLI_ROW(struct options, key, LIST, field, NULL, 0, 0, arg, help)
+#define CLI_NAMES(key, field, arg, help) \
+    CLI_ROW(struct options, key, NAMES, field, NULL, 0, 0, arg, help)
 #define CLI_FLAG(key, field, help) \
     CLI_ROW(struct options, key, BOOL, field, NULL, 0, 0, NULL, help)
 
@@ -189,6 +191,10 @@ int cli_flags(const struct cli_command *c, void *options, int argc, char **argv,
  * nothing to free. */
 bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
               int rest_min, int rest_max, int *rest, int *code);
+
+/* Returns true if the line that cli_args has read names the option @key, with
+ * any value. It is for a command that keeps what it is not told to change. */
+bool cli_is_given(const char *key);
 
 /* Calls cli_args and then the command's act function, prints its error, and
  * returns the exit code. */

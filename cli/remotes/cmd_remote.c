@@ -43,12 +43,12 @@ static const struct config_row table[] = {
         "auto, this is its DATA/identity/ca.crt."),
     CLI_FLAG("system-ca", system_ca,
              "add, trust: drop the remote's CA, and trust the system's CAs."),
-    CLI_TEXT("users", users, "LIST",
+    CLI_NAMES("users", users, "LIST",
              "add: the accounts and users (ACCOUNT/NAME, or /NAME in root's "
              "account) who may replicate to this remote, separated by commas, "
              "or *. Administrators always may."),
     CLI_ROW(
-        struct options, "accept", STRING, accept, "", 0, 0, "LIST",
+        struct options, "accept", NAMES, accept, "", 0, 0, "LIST",
         "add: the object properties that replicas are allowed to lose. Stores "
         "other than Godwit and MinIO cannot preserve all properties. Run add "
         "without this option to see which ones would be lost."),

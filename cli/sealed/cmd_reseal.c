@@ -327,7 +327,7 @@ static int read_keys(const struct options *o, struct reseal_keys *k,
     rc = unseal_read_recipients(&o->recipient, k->to, err);
     k->count = o->recipient.count;
     if (rc == 0) {
-        rc = unseal_require_identity_files(&o->identity, &k->all, err);
+        rc = unseal_read_identity_files(&o->identity, &k->all, err);
     }
     if (rc == 0 && !reseal_keys_finish(k)) {
         rc = err_set(err, ERR_BAD_INPUT,

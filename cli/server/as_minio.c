@@ -14,10 +14,10 @@
 #include "base/files/text_file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/settings/config_slips.h"
 #include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/syntax.h"
 #include "client/http_client.h"
 #include "meta/command/command.h"
 #include "meta/format.h"
@@ -394,8 +394,7 @@ static int take_arguments(int argc, char **argv, struct err *err)
             argv[i]);
         argv[i] = s.given.items[i];
     }
-    config_slips_warn_of_repeats(flags, argc, argv);
-    rc = config_args(flags, &s, argc, argv, &rest, err);
+    rc = config_args_with(flags, &s, CONFIG_REPEAT_WARNS, argc, argv, &rest, err);
     if (rc == 0 && rest == 2) {
         rc = take_listed_volumes(err);
     }
@@ -446,16 +445,13 @@ static int judge_others(struct err *err)
     return 0;
 }
 
-/* The first @len bytes of @word name the option. */
-static bool takes_one_value(const char *word, size_t len)
+/* Returns the row that @word sets, if that takes only one value. */
+static const struct config_row *single_option(const char *word)
 {
-    for (const struct config_row *row = server_table; row->key != NULL; row++) {
-        if (word[len] == '=' && strlen(row->key) + 2 == len &&
-            text_starts(word + 2, row->key)) {
-            return row->type != CONFIG_LIST;
-        }
-    }
-    return false;
+    const struct config_row *row =
+        text_starts(word, "--") ? syntax_option(&cli_server, word + 2) : nullptr;
+
+    return row != nullptr && row->type != CONFIG_LIST ? row : nullptr;
 }
 
 /* Removes the options among the first @derived words that GODWIT_OPTIONS sets
@@ -466,15 +462,13 @@ static void drop_overridden(size_t derived)
     size_t kept = 0;
 
     for (size_t i = 0; i < w->count; i++) {
-        size_t len = strcspn(w->items[i], "=");
+        const struct config_row *row = single_option(w->items[i]);
         bool overridden = false;
 
         for (size_t k = derived; i < derived && k < w->count; k++) {
-            overridden =
-                overridden || (strcspn(w->items[k], "=") == len &&
-                               strncmp(w->items[k], w->items[i], len) == 0);
+            overridden = overridden || single_option(w->items[k]) == row;
         }
-        if (overridden && takes_one_value(w->items[i], len)) {
+        if (overridden && row != nullptr) {
             free(w->items[i]);
         } else {
             w->items[kept++] = w->items[i];

@@ -14,7 +14,6 @@
 #include "base/log.h"
 #include "base/log_writer.h"
 #include "base/mem.h"
-#include "base/settings/config_slips.h"
 #include "base/settings/typed.h"
 #include "base/text.h"
 #include "cli/admin/cmd_apply.h"
@@ -245,7 +244,6 @@ int cli_server_options(const struct config_row *table, int argc, char **argv,
     config_init(table, o);
     rc = read_config(table, &argc, argv, o, err);
     if (rc == 0) {
-        config_slips_warn_of_repeats(table, argc - 1, argv + 1);
         rc = config_args(table, o, argc - 1, argv + 1, &rest, err);
     }
     if (rc == 0 && rest > 0) {

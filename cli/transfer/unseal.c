@@ -12,7 +12,6 @@
 #include "base/files/text_file.h"
 #include "base/mem.h"
 #include "base/settings/config.h"
-#include "cli/frame/warnings.h"
 #include "cli/transfer/squeeze.h"
 #include "crypto/seal/age.h"
 #include "crypto/seal/seal.h"
@@ -113,7 +112,7 @@ static void append(struct unseal_identities *all,
 }
 
 /* Adds the identities in @path if @all then has at most @max. */
-static int add_identities(const char *path, size_t max,
+static int add_identities(const char *path,
                           struct unseal_identities *all, struct err *err)
 {
     struct unseal_identities more = {NULL, 0};
@@ -122,7 +121,7 @@ static int add_identities(const char *path, size_t max,
     if (rc != 0) {
         return rc;
     }
-    if (all->count + more.count > max) {
+    if (all->count + more.count > UNSEAL_IDENTITIES_MAX) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "--identity %s: the files have more than %d identities",
                      path, UNSEAL_IDENTITIES_MAX);
@@ -133,51 +132,23 @@ static int add_identities(const char *path, size_t max,
     return rc;
 }
 
-/* The last file is read first, so that the others cannot take its room. */
-static int read_files(const struct config_list *paths, bool needs_all,
-                      struct unseal_identities *out, struct err *err)
-{
-    struct unseal_identities all = {NULL, 0}, last;
-    int rc;
-
-    CHECK(paths->count > 0);
-    rc = unseal_read_identities(paths->items[paths->count - 1], &last, err);
-    if (rc != 0) {
-        return rc;
-    }
-    all.items = mem_calloc(UNSEAL_IDENTITIES_MAX, sizeof *all.items);
-    for (size_t i = 0; rc == 0 && i + 1 < paths->count; i++) {
-        struct err why = {{0}};
-
-        rc = add_identities(paths->items[i], UNSEAL_IDENTITIES_MAX - last.count,
-                            &all, needs_all ? err : &why);
-        if (rc != 0 && !needs_all) {
-            err_wrap(&why, rc, "one --identity is skipped");
-            warnings_show(why.text);
-            rc = 0;
-        }
-    }
-    if (rc == 0) {
-        append(&all, &last);
-        *out = all;
-    } else {
-        unseal_identities_free(&all);
-    }
-    unseal_identities_free(&last);
-    return rc;
-}
-
 int unseal_read_identity_files(const struct config_list *paths,
                                struct unseal_identities *out, struct err *err)
 {
-    return read_files(paths, false, out, err);
-}
+    struct unseal_identities all = {
+        mem_calloc(UNSEAL_IDENTITIES_MAX, sizeof *all.items), 0};
 
-int unseal_require_identity_files(const struct config_list *paths,
-                                  struct unseal_identities *out,
-                                  struct err *err)
-{
-    return read_files(paths, true, out, err);
+    CHECK(paths->count > 0);
+    for (size_t i = 0; i < paths->count; i++) {
+        int rc = add_identities(paths->items[i], &all, err);
+
+        if (rc != 0) {
+            unseal_identities_free(&all);
+            return rc;
+        }
+    }
+    *out = all;
+    return 0;
 }
 
 void unseal_identities_free(struct unseal_identities *i)

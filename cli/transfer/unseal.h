@@ -35,16 +35,9 @@ struct unseal_identities {
 /* ERR_BAD_INPUT names file and line. */
 int unseal_read_identities(const char *path, struct unseal_identities *out,
                            struct err *err);
-/* Reads the identities of the files in @paths, the values of --identity. Only
- * the last file must be usable. Any other is skipped with a warning, because it
- * may be a wrapper's default that the caller meant to override. */
+/* Reads the identities of the files in @paths, the values of --identity. */
 int unseal_read_identity_files(const struct config_list *paths,
                                struct unseal_identities *out, struct err *err);
-/* The same, but fails if any file is unusable. It is for a command that needs
- * several keys together, so that no value is an override. */
-int unseal_require_identity_files(const struct config_list *paths,
-                                  struct unseal_identities *out,
-                                  struct err *err);
 void unseal_identities_free(struct unseal_identities *i); /* wipes */
 
 /* Parses the values of --recipient. Returns ERR_BAD_INPUT if there are none or

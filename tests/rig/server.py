@@ -26,12 +26,24 @@ SANITIZED = sanitizers.built_into(GODWIT)
 SEGMENT = "4MiB"
 # The whole suite can run with a catalogue in partitions: PARTITIONS=8.
 PARTITIONS = os.environ.get("PARTITIONS")
+LISTS = "--drive", "--peer", "--tls-name", "--trusted-proxy", "--website-domain"
 # A session of boto3 for all clients: each new one reads S3's model for 0.1 s.
 _session = threading.Lock()
 
 
 def partitions_of_this_run():
     return ["--partitions", PARTITIONS] if PARTITIONS else []
+
+
+def last_values(flags):
+    """Lets a test's flags override those of the rig, because a server refuses two values of one option."""
+    options = []
+    for word in flags:
+        if str(word).startswith("--") or not options:
+            options.append([])
+        options[-1].append(word)
+    names = [str(option[0]).split("=")[0].replace("--no-", "--") for option in options]
+    return [word for at, option in enumerate(options) if names[at] in LISTS or names[at] not in names[at + 1:] for word in option]
 
 
 def scratch():
@@ -86,7 +98,7 @@ class Server:
             out += ["--segment-bytes", SEGMENT]
         if "--partitions" not in self.flags:
             out += partitions_of_this_run()
-        return out + self.flags + list(more)
+        return last_values(out + self.flags + list(more))
 
     def start(self, timeout=60, wait=True):
         assert self.process is None

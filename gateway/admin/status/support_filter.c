@@ -99,7 +99,7 @@ static void put_setting(struct json_writer *w, const struct config_row *row,
 
     if (row->type == CONFIG_BOOL) {
         json_write_bool(w, row->key, *(const bool *)value);
-    } else if (row->type == CONFIG_STRING) {
+    } else if (row->type == CONFIG_STRING || row->type == CONFIG_NAMES) {
         const char *text = *(char *const *)value;
         put_if(w, row->key, text != NULL ? text : "", allowed);
     } else if (row->type == CONFIG_LIST) {

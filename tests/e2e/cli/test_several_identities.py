@@ -43,37 +43,15 @@ def test_no_identity_file_is_replaced_or_removed(godwit, bucket):
     assert "holds the identity file" in godwit("sync", "--delete", *BOTH, f"s3://{bucket}/", "keys/", check=False).stderr
 
 
-@pytest.mark.parametrize("default", ["missing.key", "keys", "empty", "old", "crowded.key"])
-def test_only_the_last_identity_file_must_be_usable(server, godwit, bucket, tmp_path, default):
-    """A wrapper gives a default that is of no use on this machine, and its caller adds the right file."""
+@pytest.mark.parametrize("file", ["missing.key", "keys", "empty", "old", "crowded.key"])
+def test_every_identity_file_must_be_usable(godwit, bucket, tmp_path, file):
     (tmp_path / "empty").touch()
     (tmp_path / "crowded.key").write_text((tmp_path / "keys/old").read_text() * 64)
-    given, url = ("--identity", default, "--identity", "new.key"), f"s3://{bucket}/new"
-    done = godwit("cat", *given, url)
-    assert done.stdout == "new" and re.match(f"warning: .*{default}", done.stderr)
-    godwit("open", *given, "new.sealed", "--output", "opened")
-    godwit("cp", *given, url, "copied")
-    godwit("cp", url, f"s3://{bucket}/folder/new")
-    godwit("sync", *given, f"s3://{bucket}/folder/", "synced/")
-    godwit("mv", *given, f"s3://{bucket}/folder/new", "moved")
-    assert {(tmp_path / file).read_text() for file in ("opened", "copied", "synced/new", "moved")} == {"new"}
-    godwit("readings", *given, f"s3://{bucket}/folder/")
-    with Proxy(server, tmp_path, tmp_path / default, "--identity", tmp_path / "new.key") as proxy:
-        assert proxy.s3.get_object(Bucket=bucket, Key="new")["Body"].read() == b"new"
-
-
-def test_a_skipped_identity_file_hides_no_failure(godwit, bucket):
-    def refused(*words):
-        done = godwit(*words, check=False)
-        assert done.returncode != 0 and "missing.key" in done.stderr and done.stdout == "", done
-
-    missing, recipient = ("--identity", "missing.key"), re.search(r"age1\w+", godwit("identity", "show", "new.key").stdout)[0]
-    refused("cat", *BOTH, *missing, f"s3://{bucket}/new")
-    refused("cat", *missing, "--identity", "new.key", f"s3://{bucket}/old")
-    refused("reseal", *missing, *BOTH, "--recipient", recipient, f"s3://{bucket}/")
+    done = godwit("cat", "--identity", "new.key", "--identity", file, "--identity", "new.key", f"s3://{bucket}/new", check=False)
+    assert done.returncode != 0 and file in done.stderr and done.stdout == "", done
 
 
 def test_a_private_key_in_the_place_of_a_file_is_not_shown(godwit, bucket, tmp_path):
     secret = re.search(r"AGE-SECRET-KEY-\w+", (tmp_path / "keys/old").read_text())[0]
-    done = godwit("cat", "--identity", secret, "--identity", "new.key", f"s3://{bucket}/new")
-    assert done.stdout == "new" and "warning" in done.stderr and secret not in done.stderr
+    done = godwit("cat", "--identity", secret, "--identity", "new.key", f"s3://{bucket}/new", check=False)
+    assert done.returncode != 0 and secret not in done.stderr

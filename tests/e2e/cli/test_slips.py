@@ -37,19 +37,16 @@ def test_a_list_in_one_name_of_a_bucket_s_policy_is_refused(tmp_path):
     assert done.returncode != 0 and 'write "gps", "name"' in done.stderr
 
 
-def test_the_last_value_of_an_option_counts_with_a_warning(server, tmp_path):
-    done = server.cli("ls", "--endpoint=nonsense", "--endpoint-url", server.endpoint, text=True)
-    assert done.stderr == "warning: --endpoint is repeated, and only its last value counts\n"
-    assert server.cli("ls", "--json", "--json").stderr == b""
-    assert agent_says(tmp_path, "", "--zstd", "--no-zstd").count("--zstd is repeated") == 1
+def test_an_agent_starts_with_a_repeated_setting(tmp_path):
+    assert agent_says(tmp_path, "zstd = on\nzstd = off", "--rate=1M", "--rate=2M").count("its last value counts") == 2
     assert "repeated" not in agent_says(tmp_path, "rate = 1M", "--rate=2M", "--redact-metadata=a", "--redact-metadata=b")
 
 
 def test_to_replace_a_default_of_minio_repeats_nothing(tmp_path):
-    store = Minio(tmp_path, tmp_path / "data", env={**KEYS, "GODWIT_OPTIONS": "--reserve 64MiB --gc-delay=1h --gc-delay=2h"})
+    store = Minio(tmp_path, tmp_path / "data", env={**KEYS, "GODWIT_OPTIONS": "--reserve 64MiB --no-minio-admin"})
     log = store.log(1000)
     store.close()
-    assert "--gc-delay is repeated" in log and "--reserve is repeated" not in log
+    assert "repeated" not in log
 
 
 @pytest.fixture

@@ -108,7 +108,7 @@ def test_no_selector_replaces_another(server, s3, bucket, people):
                   ("erase", people, "--device", "a", "--device", "b"),
                   ("rm", f"{people}/ann", "--version-id", "1", "--version-id", "null"),
                   ("mv", "-r", f"{people}/ann/", f"{people}/to/", "--where", "size > 9", "--where", "size > 0")):
-        assert "may be given only once" in said(server, *words, check=False).stderr, words
+        assert "is given twice" in said(server, *words, check=False).stderr, words
     assert keys(s3, bucket) == ["ann", "ann/x", "anna/x"]
 
 

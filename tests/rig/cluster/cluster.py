@@ -96,7 +96,7 @@ class Member:
                *server_module.partitions_of_this_run()]
         if join:
             out += ["--join", join, "--token", token]
-        return out + list(self.cluster.flags) + self.more
+        return server_module.last_values(out + list(self.cluster.flags) + self.more)
 
     def spawn(self, join=None, token=None):
         """Start, and do not wait."""

@@ -33,6 +33,7 @@ struct options {
     uint64_t any;
     char *listen;
     char *data;
+    char *users;
     struct config_list drive;
 };
 
@@ -55,6 +56,8 @@ static const struct config_row table[] = {
     ROW("tls", BOOL, tls, NULL, 0, 0, NULL, "Serve https."),
     ROW("sync", BOOL, sync, "true", 0, 0, NULL, "Sync each write."),
     ROW("drive", LIST, drive, NULL, 0, 0, "PATH", "A folder of its own."),
+    ROW("users", NAMES, users, "root", 0, 0, "LIST", "Who may write."),
+    ROW("folder", STRING, data, NULL, 0, 0, "DIR", "Another name of data."),
     {NULL, CONFIG_BOOL, 0, NULL, 0, 0, NULL, NULL},
 };
 
@@ -268,6 +271,13 @@ static void bad_flags_are_refused_and_argv_stays(void **state)
         {"a --drives 0", "--drives: \"0\" is below the minimum of 1"},
         {"a --tls=2", "--tls: \"2\" is not true or false"},
         {"a --no-tls=true", "--no-tls: takes no value, but \"true\" was given"},
+        {"a --tls --no-tls", "--no-tls: is given twice, with different values"},
+        {"a --data x --folder y",
+         "--folder: is given twice, with different values"},
+        {"a --any 1 --any 2", "--any: is given twice, with different values"},
+        {"a --any 1 --any x", "--any: \"x\" is not a whole number"},
+        {"a --users x --users=",
+         "--users: is given twice, with different values"},
         {"a --=x", "unknown option --"},
     };
     struct fixture *f = *state;
@@ -310,6 +320,45 @@ static void count_repeated_drives(const char *line, void *count)
     ++*(unsigned *)count;
 }
 
+static void names_add_up_and_one_meaning_may_be_repeated(void **state)
+{
+    struct fixture *f = *state;
+    char line[] =
+        "--users a --users=b,c --timeout 1h --timeout 60m --tls --tls=on "
+        "--data x --folder x";
+
+    assert_int_equal(give_args(f, line), 0);
+    assert_string_equal(f->o.users, "a,b,c");
+}
+
+static void a_flag_overrides_a_file_but_a_line_no_other(void **state)
+{
+    static const char text[] = "drives = 2\nusers = a\ndrives = 3";
+    struct fixture *f = *state;
+    char line[] = "--drives 4 --users b";
+
+    assert_int_equal(give_file(f, text, sizeof text - 1), ERR_BAD_INPUT);
+    assert_string_equal(f->err.text,
+                        ":3: drives: is given twice, with different values");
+    assert_int_equal(give_args(f, line), 0);
+    assert_int_equal(f->o.drives, 4);
+    assert_string_equal(f->o.users, "b");
+}
+
+static void the_last_value_of_a_device_counts(void **state)
+{
+    struct fixture *f = *state;
+    char text[] = "drives = 2\ndrives = 3";
+    unsigned warnings = 0;
+
+    log_capture(count_repeated_drives, &warnings);
+    assert_int_equal(
+        config_text(table, &f->o, CONFIG_REPEAT_WARNS, "f", text, &f->err), 0);
+    log_capture(NULL, NULL);
+    assert_int_equal(warnings, 1);
+    assert_int_equal(f->o.drives, 3);
+}
+
 static void files_hold_keys_comments_and_quotes(void **state)
 {
     static const char text[] =
@@ -322,17 +371,12 @@ static void files_hold_keys_comments_and_quotes(void **state)
         "tls = on\n"
         "data = /srv/a#b\n"
         "drive = \" # quoted \" # comment\n"
-        "drive = /two words\n"
-        "drives = 13";
+        "drive = /two words";
     struct fixture *f = *state;
-    unsigned warnings = 0;
 
-    log_capture(count_repeated_drives, &warnings);
     assert_int_equal(give_file(f, text, sizeof text - 1), 0);
-    log_capture(NULL, NULL);
-    assert_int_equal(warnings, 1);
     assert_string_equal(f->o.listen, "10.0.0.1:9000");
-    assert_int_equal(f->o.drives, 13);
+    assert_int_equal(f->o.drives, 12);
     assert_int_equal(f->o.memory, 64 << 20);
     assert_true(f->o.tls);
     assert_string_equal(f->o.data, "/srv/a#b");
@@ -470,6 +514,9 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST(defaults_come_from_the_table),
+        TEST(names_add_up_and_one_meaning_may_be_repeated),
+        TEST(a_flag_overrides_a_file_but_a_line_no_other),
+        TEST(the_last_value_of_a_device_counts),
         TEST(free_may_be_called_twice),
         TEST(set_reads_every_type),
         TEST(refusals_name_key_value_and_bound),

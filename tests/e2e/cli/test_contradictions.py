@@ -1,0 +1,24 @@
+"""Goal: a command obeys every option that it is given, or refuses the line."""
+import pytest
+
+from rig.server import run_godwit
+
+
+def test_repeated_names_add_up(server):
+    server.cli("user", "add", "ann", "--attach", "readwrite", "--attach", "diagnostics,readonly", "--account", "root")
+    server.cli("user", "policy", "/ann", "--detach", "readwrite", "--detach", "diagnostics")
+    shown = server.cli("user", "show", "/ann", text=True).stdout
+    assert "readonly" in shown and "readwrite" not in shown and "diagnostics" not in shown
+
+
+@pytest.mark.parametrize("line, reason", [
+    ("user add bob --policy readonly --policy readwrite", "--policy: is given twice"),
+    ("ls --endpoint=http://127.0.0.1:1 --endpoint-url=http://127.0.0.1:2", "--endpoint-url: is given twice"),
+    ("sync a s3://abc --dry-run --no-dry-run", "--no-dry-run: is given twice"),
+    ("server --gc-delay 1h --gc-delay 2h", "--gc-delay: is given twice"),
+    ("user policy ann --attach a,b --detach b", "name the same policy"),
+    ("user ls --data folder --profile other", "--data and --profile exclude each other"),
+    ("ls --ca file --insecure", "--ca and --insecure exclude each other")])
+def test_a_contradiction_is_refused(server, tmp_path, line, reason):
+    done = run_godwit(*line.split(), cwd=tmp_path, env={"GODWIT_ENDPOINT": server.endpoint})
+    assert done.returncode == 2 and reason in done.stderr, done.stderr
