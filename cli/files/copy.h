@@ -36,7 +36,7 @@ struct copy_options {
     bool quiet;
     bool move;
     bool deletes; /* at the target, what the source lacks */
-    bool exact;   /* refuse a copy that might lose its key or its encryption */
+    bool exact;   /* refuse a copy that might lose its key */
     const struct filter *filter;
     struct move_links *links; /* of a move */
     /* The prefixes below the target that are still to be copied, as in
@@ -104,8 +104,7 @@ struct copy {
     struct target *target; /* examined unless a plain cp uploads or downloads */
     bool link_unknown;   /* the source's replication rules could not be read */
     bool link_elsewhere; /* they send delete markers to a third bucket */
-    /* Encryption must be asked for; a refusal of it was told. */
-    _Atomic bool asks_encryption, told_refusal;
+    bool asks_encryption; /* the target does not keep it by itself */
     /* An optional step after each copy. */
     void (*copied)(const struct copy_pair *i);
     size_t given_len;             /* of the target, as the user has spelt it */
@@ -165,8 +164,8 @@ int copy_foresee_encryption(struct copy *c, const struct copy_pair *i,
 int copy_check_names(struct copy *c, const struct copy_pair *i,
                      struct err *err);
 
-/* After a copy to a store: fails if the source of a move must stay. Otherwise
- * it only warns of what the target has dropped. */
+/* After a copy to a store: fails if the source of a move must stay, or if the
+ * copy has lost its encryption. Otherwise it only warns of what the target has dropped. */
 int copy_confirm(const struct copy *c, const struct copy_pair *i,
                  struct err *err);
 /* Says what the copies have besides their bytes, as in "tags were". It leaves

@@ -1,12 +1,10 @@
 /* Copies an object to an object, with the encryption that it is to have. */
-#include <stdatomic.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/s3/s3_copy_header.h"
 #include "base/text.h"
 #include "cli/files/copy.h"
-#include "cli/frame/outcome.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/stores.h"
 #include "cli/transfer/server_copy.h"
@@ -158,21 +156,6 @@ static int refuse_unencrypted(const struct copy *c, struct err *err)
             : "");
 }
 
-static void warn_unencrypted(struct copy *c, const struct err *why)
-{
-    if (!atomic_exchange(&c->told_refusal, true)) {
-        outcome_warn(c->outcome,
-                     "copies of encrypted objects may be stored in the clear "
-                     "in s3://%s, or under another key: %s",
-                     c->to.bucket, why->text);
-    }
-}
-
-static bool insists_on_encryption(const struct copy *c)
-{
-    return c->o->exact || c->target->wish == TARGET_WISH_SOURCE;
-}
-
 static bool may_be_about_encryption(int refusal, const struct err *why)
 {
     return (refusal == ERR_UNSUPPORTED || refusal == ERR_DENIED ||
@@ -187,23 +170,11 @@ int copy_across(struct copy *c, struct copy_pair *i, unsigned parallel,
     bool asked = false;
     int refusal =
         try_across(c, i, parallel, c->asks_encryption ? &asked : NULL, err);
-    struct err why = *err;
-    int rc;
 
-    if (!asked || !may_be_about_encryption(refusal, &why)) {
-        return refusal;
-    }
-    if (insists_on_encryption(c)) {
+    if (asked && may_be_about_encryption(refusal, err)) {
         return refuse_unencrypted(c, err);
     }
-    rc = try_across(c, i, parallel, NULL, err);
-    if (rc == 0 && refusal == ERR_UNSUPPORTED) {
-        c->asks_encryption = false;
-    }
-    if (rc == 0) {
-        warn_unencrypted(c, &why);
-    }
-    return rc;
+    return refusal;
 }
 
 int copy_foresee_encryption(struct copy *c, const struct copy_pair *i,
@@ -216,10 +187,6 @@ int copy_foresee_encryption(struct copy *c, const struct copy_pair *i,
 
     s3_info_free(&source);
     if (rc != 0 && count > 0) {
-        if (!insists_on_encryption(c)) {
-            warn_unencrypted(c, err);
-            return 0;
-        }
         rc = refuse_unencrypted(c, err);
     }
     return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)

@@ -107,6 +107,20 @@ static enum s3_trial_encryption try_default(struct target *t, const char *key)
     return how;
 }
 
+/* Some stores accept a request for encryption, and store the bytes as they are.
+ * If the trial fails, the copy itself must show what the store does. */
+static bool ignores_encryption(struct target *t, const char *key)
+{
+    struct err why = {};
+    bool encrypts = true;
+
+    if (t->same_store || t->dry_run || t->kind == REMOTE_GODWIT ||
+        t->is_device) {
+        return false;
+    }
+    return target_try_encrypting(t, key, &encrypts, &why) == 0 && !encrypts;
+}
+
 int target_encryption(struct target *t, const char *key,
                       const struct http_response *source,
                       struct http_header out[TARGET_HEADERS_MAX], size_t *count,
@@ -136,9 +150,15 @@ int target_encryption(struct target *t, const char *key,
     } else {
         out[(*count)++] = (struct http_header){KIND, "AES256"};
     }
-    return unknown ? err_set(err, ERR_UNSUPPORTED,
-                             "the target's default encryption cannot be read")
-                   : 0;
+    if (unknown) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "the target's default encryption cannot be read");
+    }
+    if (ignores_encryption(t, key)) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "the target ignores requests for encryption");
+    }
+    return 0;
 }
 
 int target_try_encrypting(struct target *t, const char *key, bool *encrypts,

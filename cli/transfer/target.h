@@ -38,7 +38,8 @@ struct target {
     uint64_t ahead_ms; /* how far its clock is ahead, or 0 */
     enum target_default encryption;
     /* The results of trials (client/s3_trial.h), which a mutex guards. */
-    bool tried_upload, tried_asking;
+    bool tried_upload;
+    _Atomic bool tried_asking;
     enum s3_trial_encryption upload, asked_upload;
     struct s3_key_trials keys;
     /* What the comparisons of copies with their sources have shown. */
@@ -63,14 +64,13 @@ bool target_needs_asking(const struct target *t);
 /* Writes the headers that keep the encryption of the object whose HEAD or GET
  * got @source. They point into @source, and *@count is 0 if the object is not
  * encrypted, or if the bucket encrypts its copy at @key anyway. Returns
- * ERR_UNSUPPORTED if they might override a default key. */
+ * ERR_UNSUPPORTED if they might override a default key, or would be ignored. */
 int target_encryption(struct target *t, const char *key,
                       const struct http_response *source,
                       struct http_header out[TARGET_HEADERS_MAX], size_t *count,
                       struct err *err);
 
-/* Tries whether the store heeds a request to encrypt @key. This is for a user
- * who may write it, but not read it. */
+/* Tries whether the store heeds a request to encrypt @key. */
 int target_try_encrypting(struct target *t, const char *key, bool *encrypts,
                           struct err *err);
 

@@ -1,4 +1,4 @@
-"""Goal: a copy is never encrypted more weakly than its source without a word, also when an upload is resumed.
+"""Goal: a copy is never encrypted more weakly than its source unasked, also when an upload is resumed.
 
 Method: as in test_sync.py.
 """
@@ -53,9 +53,8 @@ class Encrypted:
 
     def copied(self, *words, code=0, told=""):
         """Returns the encryption of each copy, and removes it."""
-        said = self.t.fails(code, told, *words, *self.names)
-        found = [self.take(name) for name in ("clear", "s3", "kms")]
-        return " ".join(found + ["warning"] * said.count("may be stored in the clear"))
+        self.t.fails(code, told, *words, *self.names)
+        return " ".join(self.take(name) for name in ("clear", "s3", "kms"))
 
 
 @pytest.fixture
@@ -93,11 +92,10 @@ def test_a_sealing_rule_does_not_replace_the_key_of_a_copy(t, e):
     assert e.copied("sync", "--encryption", "target") == "AES256 AES256 AES256"
 
 
-def test_only_cp_goes_on_if_the_target_refuses_encryption(t, e, proxy):
+def test_no_command_goes_on_if_the_target_refuses_encryption(t, e, proxy):
     far = *IN_PARTS, "--to-endpoint", proxy()
     e.deny("s3:PutObject", Condition={"Null": {"s3:x-amz-server-side-encryption": "false"}})
-    assert e.copied("cp", "-r", *far) == "none none none warning"
-    for words in ["cp", "-r", "--encryption", "source"], ["sync"], ["mv", "-r"]:
+    for words in ["cp", "-r"], ["sync"], ["mv", "-r"]:
         assert e.copied(*words, *far, code=1, told="--encryption target") == "none missing missing"
     assert t.keys() == ["p/kms", "p/s3"]
     assert e.copied("mv", "-r", "--encryption", "target", *far) == "missing none none"
@@ -132,11 +130,22 @@ def test_mv_keeps_its_source_unless_the_target_confirms_the_encryption(t, e, may
     if not may_read:
         e.deny("s3:GetObject")
     with IgnoresEncryption(t.server.port) as target:
-        assert move(target.url, code=1, told="copied, but not removed") == ["p/kms", "p/s3"]
+        assert move(target.url, code=1, told="ignores requests for encryption") == ["p/kms", "p/s3"]
         assert move(target.url, "--encryption", "target", "--exclude", "s3") == ["p/s3"]
     with EncryptsSilently(t.server.port) as target:
         assert move(target.url) == []
     assert "Uploads" not in e.s3.list_multipart_uploads(Bucket=e.bucket)
+
+
+def test_a_store_that_ignores_encryption_gets_no_plaintext(t, e):
+    class RefusesTrials(IgnoresEncryption):
+        def answer(self, request):
+            return disguises.error(403, "AccessDenied") if "probe" in request.key else None
+
+    with IgnoresEncryption(t.server.port) as target:
+        assert e.copied("cp", "-r", "--to-endpoint", target.url, code=1, told="ignores requests") == "none missing missing"
+    with RefusesTrials(t.server.port) as target:
+        e.copied("cp", "-r", "--to-endpoint", target.url, code=1, told="may store the copy in the clear")
 
 
 def test_a_full_target_is_no_reason_to_do_without_encryption(t, e):
@@ -155,11 +164,10 @@ def test_a_default_that_cannot_be_read_is_neither_overridden_nor_trusted(t, e, p
     far = *IN_PARTS, "--to-endpoint", proxy(lambda _, target: "probe" in target, name="AmazonS3")
     e.default(SSEAlgorithm="aws:kms", KMSMasterKeyID="theirs")
     e.deny("s3:GetEncryptionConfiguration")
-    assert e.copied("cp", "-r", *far) == "theirs theirs theirs warning"
     assert e.copied("sync") == "theirs theirs theirs"
     doubt = {"code": 1, "told": "default encryption cannot be read"}
     assert e.copied("sync", "--dry-run", *far) == "missing missing missing"
-    assert e.copied("sync", *far, **doubt) == "theirs missing missing"
+    assert e.copied("sync", *far, **doubt) == e.copied("cp", "-r", *far, **doubt) == "theirs missing missing"
     assert e.copied("sync", "--encryption", "source", *far) == "theirs AES256 AES256"
     assert e.copied("sync", "--to-endpoint", proxy()) == "theirs theirs theirs"  # as a trial shows
     e.deny("s3:GetEncryptionConfiguration", "s3:ListBucket")
