@@ -381,6 +381,9 @@ struct s3_client_upload {
     /* Additional request headers for UploadPart and CompleteMultipartUpload. */
     const struct http_header *headers;
     size_t header_count;
+    /* Unless it is NULL, a completion sets it to the object's ETag, if the
+     * answer has one. The caller frees that. */
+    char **etag;
 };
 
 /* Starts a multipart upload. It ignores the fields if_match, if_none_match and

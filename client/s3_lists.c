@@ -745,6 +745,16 @@ int s3_client_list_parts(struct s3_client *c, const struct s3_client_upload *u,
     return 0;
 }
 
+static int take_etag(void *arg, const char *path, const char *text,
+                     struct err *err)
+{
+    (void)err;
+    if (text != nullptr && text_ends(path, "/ETag")) {
+        replace(arg, mem_strdup(text));
+    }
+    return 0;
+}
+
 /* @listed has the checksums of the parts, or no parts. */
 static int complete(struct s3_client *c, const struct s3_client_upload *u,
                     const struct s3_part *parts, size_t count,
@@ -760,6 +770,7 @@ static int complete(struct s3_client *c, const struct s3_client_upload *u,
                         .no_crc = true,
                         .conditional = u->no_clobber,
                         .expected.result = "CompleteMultipartUploadResult"};
+    struct http_response r = {};
     int rc;
 
     buf_str(&doc, "<CompleteMultipartUpload>");
@@ -788,7 +799,12 @@ static int complete(struct s3_client *c, const struct s3_client_upload *u,
     for (size_t i = 0; i < u->header_count; i++) {
         s3_call_header(&k, u->headers[i].name, u->headers[i].value);
     }
-    rc = s3_call_plain(c, &k, err);
+    rc = s3_call(c, &k, &r, err);
+    /* The object exists, whatever else the answer says. */
+    if (rc == 0 && u->etag != nullptr) {
+        (void)walk_response(&k, &r, take_etag, u->etag, &(struct err){});
+    }
+    http_response_free(&r);
     buf_free(&doc);
     return rc;
 }

@@ -1,5 +1,4 @@
 /* godwit sync: make a folder or prefix equal to another. */
-#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,10 +11,10 @@
 #include "cli/files/copy_command.h"
 #include "cli/files/sync_bytes.h"
 #include "cli/files/sync_mark.h"
+#include "cli/files/sync_record.h"
 #include "cli/files/sync_side.h"
 #include "cli/frame/progress.h"
 #include "cli/transfer/download.h"
-#include "cli/transfer/upload_doubt.h"
 
 struct options {
     struct copy_command c;
@@ -29,7 +28,7 @@ static const struct config_row table[] = {
     CLI_FLAG("allow-empty", allow_empty,
              "Accept an empty SOURCE, although --delete then empties TARGET."),
     CLI_FLAG("checksum", checksum,
-             "Compare checksums even if the times show no change."),
+             "Compare checksums even of what has not changed since the last run."),
     CLI_FLAG("size-only", size_only,
              "Take everything of the same size as unchanged."),
     COPY_COMMAND_ROWS,
@@ -42,10 +41,10 @@ struct sync {
     struct sync_rule rule;
     struct sync_side source, target;
     bool *changed; /* for each entry of the source */
-    void *doubts;  /* see upload_doubt.h */
+    struct sync_record *record; /* NULL for a download */
+    uint64_t listed_ms; /* just before the listings */
     uint64_t unchanged;
     _Atomic uint64_t listed;
-    _Atomic uint64_t presumed; /* of the unchanged, by their times */
 };
 
 static void show_step(const struct sync *s, const char *step)
@@ -59,8 +58,9 @@ static void show_step(const struct sync *s, const char *step)
 
 /* The ETag of a multipart upload is no MD5, and the store may have no checksum.
  */
-static void mark_download(const struct copy_pair *i)
+static void mark_download(void *arg, const struct copy_pair *i)
 {
+    (void)arg;
     if (strchr(i->etag, '-') != NULL) {
         sync_mark_fingerprint(i->to, i->time_ms, i->etag, false);
     } else {
@@ -68,9 +68,27 @@ static void mark_download(const struct copy_pair *i)
     }
 }
 
-static void mark_opened(const struct copy_pair *i)
+static void mark_opened(void *arg, const struct copy_pair *i)
 {
+    (void)arg;
     sync_mark_fingerprint(i->to, i->time_ms, i->etag, true);
+}
+
+static void record_upload(void *record, const struct copy_pair *i)
+{
+    const char *etag = i->copy_etag;
+
+    if (etag != nullptr && etag[strspn(etag, "\"")] != '\0' && !i->is_replaced) {
+        sync_record_note(record, i->number,
+                         &(struct sync_entry){.etag = i->copy_etag});
+    }
+}
+
+static void save_record(const struct sync *s)
+{
+    if (s->record != nullptr && !s->c->outcome->dry_run) {
+        sync_record_save(s->record, s->c->o->filter->count > 0);
+    }
 }
 
 /* Marks an equal file again, so that the next run need not read it. */
@@ -83,7 +101,7 @@ static bool download_equals(const struct sync *s,
         sync_mark_check(path, object->time_ms, object->etag, s->rule.opens);
     bool same = mark != SYNC_MARK_UNFIT ||
                 (!s->rule.opens &&
-                 sync_bytes_file_equals(path, s->source.place, object));
+                 sync_bytes_file_equals(path, s->source.place, object, false));
     struct folder_file now;
 
     if (same && mark != SYNC_MARK_IN_TIME && !s->c->outcome->dry_run &&
@@ -102,17 +120,13 @@ static bool contents_equal(struct sync *s, const struct sync_entry *from,
     bool same;
 
     if (s->c->direction == COPY_ACROSS) {
-        enum sync_bytes found = sync_bytes_compare(
-            s->c, from, to, sync_rule_trusts_time(&s->rule, from, to));
-
-        s->presumed += found == SYNC_BYTES_PRESUMED;
-        return found != SYNC_BYTES_DIFFER;
+        return sync_bytes_objects_equal(s->c, from, to);
     }
     if (s->c->direction == COPY_DOWN) {
         return download_equals(s, from, &to->file);
     }
     path = mem_printf("%s%s", s->source.root, from->name);
-    same = sync_bytes_file_equals(path, s->target.place, to);
+    same = sync_bytes_file_equals(path, s->target.place, to, true);
     free(path);
     return same;
 }
@@ -134,26 +148,20 @@ static bool find_alias(const struct sync_side *side, const char *name,
     return found;
 }
 
-static bool is_changed(struct sync *s, const struct sync_entry *from,
+static bool is_changed(struct sync *s, size_t index,
                        const struct sync_entry *to)
 {
-    struct upload_doubt doubt = {.key = to->key, .bucket = s->c->to.bucket};
-    struct sync_rule rule = s->rule;
-    enum sync_verdict verdict;
+    const struct sync_entry *from = &s->source.entries[index];
+    bool is_proven =
+        s->record != nullptr && sync_record_has(s->record, index, to);
+    enum sync_verdict verdict = sync_rule_judge(&s->rule, from, to, is_proven);
 
-    if (s->doubts != NULL) {
-        doubt.endpoint = s->c->to.store->endpoint;
-        rule.is_doubted = upload_doubts_have(&s->doubts, doubt);
-    }
-    verdict = sync_rule_judge(&rule, from, to);
-    if (verdict != SYNC_COMPARE) {
-        return verdict == SYNC_COPY;
-    }
-    if (!contents_equal(s, from, to)) {
+    if (verdict == SYNC_COPY ||
+        (verdict == SYNC_COMPARE && !contents_equal(s, from, to))) {
         return true;
     }
-    if (rule.is_doubted && !s->c->outcome->dry_run) {
-        upload_doubt_clear(doubt);
+    if (s->record != nullptr && (is_proven || verdict == SYNC_COMPARE)) {
+        sync_record_note(s->record, index, to);
     }
     return false;
 }
@@ -174,7 +182,7 @@ static void compare(void *arg, size_t index)
         to = &alias;
     }
     if (from->file.regular) {
-        s->changed[index] = to == NULL || is_changed(s, from, to);
+        s->changed[index] = to == NULL || is_changed(s, index, to);
     }
 }
 
@@ -183,7 +191,7 @@ static void compare(void *arg, size_t index)
 static void add_copy(const struct sync *s, const struct sync_entry *e)
 {
     struct copy *c = s->c;
-    struct copy_pair i = {.size = e->file.size, .time_ms = e->time_ms};
+    struct copy_pair i = {.size = e->file.size, .time_ms = e->time_ms, .number = (size_t)(e - s->source.entries)};
     char *to = mem_printf("%s%s", s->target.root, e->name);
     struct err err = {{0}};
     int rc = objects_stored_key(c->direction == COPY_UP ? c->o->names : NULL,
@@ -206,9 +214,11 @@ static void copy_changed(struct sync *s)
     uint64_t bytes = 0;
 
     s->changed = mem_calloc(s->source.count + 1, sizeof *s->changed);
-    s->doubts = c->direction == COPY_UP ? upload_doubts_read() : NULL;
+    if (c->direction != COPY_DOWN) {
+        s->record = sync_record_open(&s->source, &s->target, s->listed_ms);
+    }
     parallel_each(s->source.count, (size_t)c->o->parallel, compare, s);
-    tdestroy(s->doubts, free);
+    save_record(s); /* the copies may be interrupted */
     for (size_t i = 0; i < s->source.count; i++) {
         const struct sync_entry *e = &s->source.entries[i];
         if (s->changed[i]) {
@@ -222,20 +232,17 @@ static void copy_changed(struct sync *s)
     c->root_len = strlen(s->target.root);
     if (c->direction == COPY_DOWN) {
         c->copied = s->rule.opens ? mark_opened : mark_download;
+    } else {
+        c->copied = record_upload;
+        c->copied_arg = s->record;
     }
     progress_wipe();
-    if (s->presumed > 0 && !c->o->quiet) {
-        fprintf(
-            stderr,
-            "note: objects whose checksums cannot be compared (%llu) count as "
-            "unchanged by their times and ends; --checksum reads them whole\n",
-            (unsigned long long)s->presumed);
-    }
     if (c->outcome->dry_run) {
         show_step(s, "listing what would be copied");
     }
     c->progress = progress_new("sync", bytes, c->o->quiet);
     copy_all(c);
+    save_record(s);
 }
 
 /* MinIO does not list "a/b" while there is an "a". */
@@ -279,7 +286,7 @@ static bool is_shadowed(const struct sync *s, const struct sync_entry *e)
     }
     path = mem_printf("%s%s", s->source.root, e->name);
     copied = f.size == e->file.size &&
-             sync_bytes_file_equals(path, s->target.place, e);
+             sync_bytes_file_equals(path, s->target.place, e, true);
     if (!copied) {
         err_set(&err, ERR_DENIED,
                 "s3://%s/%s%s: not deleted: a file of this name has appeared "
@@ -543,6 +550,7 @@ static int list_both(struct sync *s, struct err *err)
         return rc;
     }
     s->source.listed = s->target.listed = &s->listed;
+    s->listed_ms = clock_real_ms();
     show_step(s, "listing the source and the target");
     parallel_each(2, 2, list_side, s);
     progress_wipe();
@@ -560,9 +568,6 @@ static int copy_and_delete(struct sync *s, struct err *err)
     bool complete;
     int rc = 0;
 
-    if (c->direction == COPY_UP) {
-        s->rule.store_ahead_ms = c->target->ahead_ms;
-    }
     copy_changed(s);
     progress_free(c->progress);
     c->progress = NULL;
@@ -606,6 +611,7 @@ static int synchronize(void *arg, struct copy *c, const char *from,
     s.target.source_root = o->delete ? s.source.root : NULL;
     rc = list_both(&s, err);
     rc = rc != 0 ? rc : copy_and_delete(&s, err);
+    sync_record_free(s.record);
     sync_side_free(&s.source);
     sync_side_free(&s.target);
     return rc;
@@ -673,8 +679,8 @@ const struct cli_command cli_sync = {
     "copy what is new or changed",
     "Copy what is new or changed from a folder to a prefix, from a prefix to a "
     "folder, or between prefixes, as godwit cp -r would copy it.\n\n"
-    "What differs in size is copied. For files of the same size, times and "
-    "checksums decide (docs/reference/SYNC.md).\n\n"
+    "What differs in size is copied. For files of the same size, checksums "
+    "decide, unless neither side has changed since the last run (docs/reference/SYNC.md).\n\n"
     "--delete deletes nothing if anything could not be listed or copied, or if "
     "SOURCE is empty. It never deletes what a filter excludes.",
     table,

@@ -70,11 +70,12 @@ struct upload_options copy_upload_options(const struct copy *c,
         .progress = c->progress};
 }
 
-static int copy_up(const struct copy *c, const struct copy_pair *i,
+static int copy_up(const struct copy *c, struct copy_pair *i,
                    unsigned parallel, struct err *err)
 {
     struct upload_options o = copy_upload_options(c, parallel);
 
+    o.etag = c->copied != nullptr ? &i->copy_etag : nullptr;
     return strcmp(i->from, "-") == 0
                ? upload_stream(&o, STDIN_FILENO, c->to.bucket, i->to, err)
                : upload_file(&o, i->from, c->to.bucket, i->to, err);
@@ -110,8 +111,8 @@ void copy_note_headers(void *pair, const struct s3_info *source)
 {
     struct copy_pair *i = pair;
 
-    if (!i->is_pinned && i->etag != NULL &&
-        strcmp(i->etag, source->etag) == 0) {
+    i->is_replaced = i->etag != NULL && strcmp(i->etag, source->etag) != 0;
+    if (!i->is_pinned && i->etag != NULL && !i->is_replaced) {
         i->time_ms = source->time_ms;
     }
 }
@@ -468,7 +469,7 @@ static int start_pair(struct copy *c, struct copy_pair *i, unsigned parallel,
         return rc == ERR_EXISTS ? rc : fail_pair(c, i, rc);
     }
     if (real && c->copied != NULL) {
-        c->copied(i);
+        c->copied(c->copied_arg, i);
     }
     if (!real || !c->o->move) {
         return finish_pair(c, i, err);
@@ -535,6 +536,7 @@ static void free_items(struct copy *c)
         free(c->items[i].to);
         free(c->items[i].plain);
         free(c->items[i].etag);
+        free(c->items[i].copy_etag);
     }
     free(c->items);
     c->items = NULL;

@@ -83,6 +83,9 @@ struct copy_pair {
     bool has_rival;   /* as in struct move_evidence */
     enum spelling spelling; /* of @to */
     struct copy_sent sent;
+    char *copy_etag;  /* of the object that an upload has made, or NULL */
+    bool is_replaced; /* the copy has read an object with another ETag */
+    size_t number;    /* for the step after the copy */
     /* In a move, it is not NULL while the copy is written and the source is
      * still to be removed. It describes an upload's file before it was read,
      * and a download's file when it arrived. */
@@ -106,7 +109,8 @@ struct copy {
     bool link_elsewhere; /* they send delete markers to a third bucket */
     bool asks_encryption; /* the target does not keep it by itself */
     /* An optional step after each copy. */
-    void (*copied)(const struct copy_pair *i);
+    void (*copied)(void *arg, const struct copy_pair *i);
+    void *copied_arg;
     size_t given_len;             /* of the target, as the user has spelt it */
     struct folder_strays *strays; /* of all sources */
     /* of a recursive copy */

@@ -134,10 +134,12 @@ static int try_across(const struct copy *c, struct copy_pair *i,
         .header_kinds = &i->sent.header_kinds,
         .on_headers = copy_note_headers,
         .arg = i};
-    int rc = copy_between_stores(c)
+    int rc;
+
+    o.etag = c->copied != nullptr ? &i->copy_etag : nullptr;
+    rc = copy_between_stores(c)
                  ? transfer_object(&o, &from, c->to.bucket, i->to, err)
                  : copy_within(c, i, parallel, asked, err);
-
     i->sent.encryption = asked != NULL && *asked;
     return rc;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/number.h"
@@ -17,7 +18,8 @@
 #include "store/documents/s3_attrs.h"
 
 #define PIECE_BYTES ((size_t)256 << 10)
-#define END_BYTES 16384
+
+constexpr size_t MD5_DIGITS = 32;
 
 /* A listed object, and what its HEAD has shown. */
 struct known {
@@ -61,7 +63,7 @@ static struct known examine(const struct copy_place *place,
         return k;
     }
     if (strcmp(info.etag, e->etag) == 0) {
-        k.etag_is_md5 = !text_starts(
+        k.etag_is_md5 = strspn(e->etag + (e->etag[0] == '"'), "0123456789abcdef") == MD5_DIGITS && !text_starts(
             http_response_text(&info.response, "x-amz-server-side-encryption"),
             "aws:kms");
         take_checksum(&k, &info.response);
@@ -80,6 +82,43 @@ static bool gives_sum(struct digest *d, const struct known *k)
     size_t len = digest_final(d, sum);
 
     return strcmp(base64_write(sum, len, text), k->sum) == 0;
+}
+
+static int on_bytes(void *arg, const void *p, size_t len, struct err *err)
+{
+    (void)err;
+    digest_update(arg, p, len);
+    return 0;
+}
+
+/* Reads the object @k into @d, and returns false if that fails. */
+static bool digest_object(struct digest *d, const struct known *k)
+{
+    const struct sync_entry *e = k->entry;
+    const struct s3_get g = {.bucket = k->bucket,
+                             .key = e->key,
+                             .if_match = e->etag[0] != '\0' ? e->etag : NULL,
+                             .sink = on_bytes,
+                             .arg = d};
+    struct err ignored = {};
+
+    return s3_client_get_object(k->client, &g, &ignored) == 0;
+}
+
+/* Reads the object @k, and gives it the checksum of its bytes. */
+static bool learn_sum(struct known *k)
+{
+    [[gnu::cleanup(digest_free)]] struct digest d = {};
+    uint8_t sum[DIGEST_MAX];
+
+    digest_init(&d, DIGEST_SHA256);
+    if (!digest_object(&d, k)) {
+        return false;
+    }
+    base64_write(sum, digest_final(&d, sum), k->sum);
+    k->kind = DIGEST_SHA256;
+    k->is_whole = true;
+    return true;
 }
 
 /* ---- with a file ---- */
@@ -149,7 +188,7 @@ static bool file_fits(int fd, const struct known *k)
 }
 
 bool sync_bytes_file_equals(const char *path, const struct copy_place *place,
-                            const struct sync_entry *object)
+                            const struct sync_entry *object, bool may_download)
 {
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     bool same;
@@ -161,8 +200,11 @@ bool sync_bytes_file_equals(const char *path, const struct copy_place *place,
     same = strchr(object->etag, '-') == NULL &&
            upload_same_md5(fd, 0, object->file.size, object->etag);
     if (!same) {
-        const struct known k = examine(place, object);
-        same = file_fits(fd, &k) && read(fd, &more, 1) == 0;
+        struct known k = examine(place, object);
+        bool is_opaque = k.sum[0] == '\0' && !k.etag_is_md5;
+
+        same = (!is_opaque || (may_download && !k.is_replaced && learn_sum(&k))) &&
+               file_fits(fd, &k) && read(fd, &more, 1) == 0;
     }
     close(fd);
     return same;
@@ -170,92 +212,36 @@ bool sync_bytes_file_equals(const char *path, const struct copy_place *place,
 
 /* ---- with an object ---- */
 
-static int on_bytes(void *arg, const void *p, size_t len, struct err *err)
-{
-    (void)err;
-    digest_update(arg, p, len);
-    return 0;
-}
-
-static struct s3_get get_of(const struct known *k)
-{
-    const struct sync_entry *e = k->entry;
-
-    return (struct s3_get){.bucket = k->bucket,
-                           .key = e->key,
-                           .if_match = e->etag[0] != '\0' ? e->etag : NULL};
-}
-
 /* Reads the object @k, and returns true if it has the checksum of @other. */
 static bool object_fits(const struct known *k, const struct known *other)
 {
-    struct s3_get g = get_of(k);
-    struct digest d = {0};
-    struct err ignored = {{0}};
-    bool same;
+    [[gnu::cleanup(digest_free)]] struct digest d = {};
 
+    CHECK(other->is_whole); /* a checksum of parts depends on their sizes */
     digest_init(&d, other->kind);
-    g.sink = on_bytes;
-    g.arg = &d;
-    same = s3_client_get_object(k->client, &g, &ignored) == 0 &&
-           gives_sum(&d, other);
-    digest_free(&d);
-    return same;
+    return digest_object(&d, k) && gives_sum(&d, other);
 }
 
-static bool read_end(const struct known *k, bool last, struct buf *into)
+bool sync_bytes_objects_equal(const struct copy *c,
+                              const struct sync_entry *from,
+                              const struct sync_entry *to)
 {
-    struct s3_get g = get_of(k);
-    struct err ignored = {{0}};
-
-    g.length = smaller_u64(END_BYTES, k->entry->file.size);
-    g.offset = last ? k->entry->file.size - g.length : 0;
-    g.into = into;
-    return s3_client_get_object(k->client, &g, &ignored) == 0;
-}
-
-/* An end that cannot be read, as in an archive, shows no difference. */
-static bool end_differs(const struct known *a, const struct known *b, bool last)
-{
-    struct buf x = {0}, y = {0};
-    bool differs = read_end(b, last, &y) && read_end(a, last, &x) &&
-                   x.len == y.len && x.len > 0 &&
-                   memcmp(x.data, y.data, x.len) != 0;
-
-    buf_free(&x);
-    buf_free(&y);
-    return differs;
-}
-
-static enum sync_bytes equal_if(bool same)
-{
-    return same ? SYNC_BYTES_EQUAL : SYNC_BYTES_DIFFER;
-}
-
-enum sync_bytes sync_bytes_compare(const struct copy *c,
-                                   const struct sync_entry *from,
-                                   const struct sync_entry *to,
-                                   bool trusts_time)
-{
-    const struct known a = examine(&c->from, from), b = examine(&c->to, to);
+    struct known a = examine(&c->from, from), b = examine(&c->to, to);
 
     if (a.is_replaced || b.is_replaced) {
-        return SYNC_BYTES_DIFFER;
+        return false;
     }
     /* Checksums of parts that differ only in size cost one needless copy. */
     if (a.sum[0] != '\0' && b.sum[0] != '\0' && a.kind == b.kind &&
         a.is_whole == b.is_whole && (a.is_whole || a.parts == b.parts)) {
-        return equal_if(strcmp(a.sum, b.sum) == 0);
-    }
-    if (trusts_time) {
-        return end_differs(&a, &b, false) || end_differs(&a, &b, true)
-                   ? SYNC_BYTES_DIFFER
-                   : SYNC_BYTES_PRESUMED;
+        return strcmp(a.sum, b.sum) == 0;
     }
     /* The ETags differ, or nobody would ask. */
     if (a.etag_is_md5 && b.etag_is_md5 && a.parts == 0 && b.parts == 0) {
-        return SYNC_BYTES_DIFFER;
+        return false;
     }
-    return equal_if(b.is_whole ? object_fits(&a, &b)
-                               : a.is_whole && object_fits(&b, &a));
+    if (a.is_whole && !b.is_whole) {
+        return object_fits(&b, &a);
+    }
+    return (b.is_whole || learn_sum(&b)) && object_fits(&a, &b);
 }

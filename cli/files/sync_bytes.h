@@ -1,7 +1,7 @@
 /* sync_bytes.h: compares the bytes of an object with a file or an object.
  *
  * An object has the checksum that its client chose, of its bytes or of its
- * parts' checksums. Each kind is used. What cannot be compared differs.
+ * parts' checksums. Each kind is used. What cannot be read differs.
  *
  * Threads: any; each function blocks its caller.
  */
@@ -10,21 +10,15 @@
 
 #include "cli/files/sync_rule.h"
 
-/* The file has the object's size. */
+/* The file has the object's size. If no checksum tells, this reads the object,
+ * or returns false unless it @may_download. */
 bool sync_bytes_file_equals(const char *path, const struct copy_place *place,
-                            const struct sync_entry *object);
-
-enum sync_bytes {
-    SYNC_BYTES_DIFFER,
-    SYNC_BYTES_EQUAL,
-    SYNC_BYTES_PRESUMED /* nothing that was looked at differs */
-};
+                            const struct sync_entry *object, bool may_download);
 
 /* Compares two objects of one size. If their checksums do not tell, it reads
- * one of them, or only the ends of both if it @trusts_time. */
-enum sync_bytes sync_bytes_compare(const struct copy *c,
-                                   const struct sync_entry *from,
-                                   const struct sync_entry *to,
-                                   bool trusts_time);
+ * one of them, or both. */
+bool sync_bytes_objects_equal(const struct copy *c,
+                              const struct sync_entry *from,
+                              const struct sync_entry *to);
 
 #endif

@@ -6,6 +6,8 @@
 
 #define OPENED_US 500000u /* between the stamps of ciphertext and plaintext */
 
+constexpr uint64_t COARSE_TICK_MS = 2000; /* of FAT */
+
 uint64_t sync_rule_time_with_hash_ns(uint64_t time_ms, uint64_t hash)
 {
     return time_ms / 1000 * 1000000000 + hash % 1000000 * 1000;
@@ -27,20 +29,10 @@ static bool is_stamped(const struct sync_rule *r, const struct folder_file *f,
            sync_rule_stamp_ns(object->time_ms, object->etag, f, r->opens);
 }
 
-/* The ctime also shows a file that was renamed or restored with an old mtime.
- */
-static bool is_older(const struct sync_rule *r, const struct folder_file *f,
-                     const struct sync_entry *object)
-{
-    uint64_t changed_ns = f->mtime_ns > f->ctime_ns ? f->mtime_ns : f->ctime_ns;
-
-    return changed_ns / 1000000 + r->store_ahead_ms + SYNC_MARGIN_MS <
-           object->time_ms;
-}
-
 enum sync_verdict sync_rule_judge(const struct sync_rule *r,
                                   const struct sync_entry *source,
-                                  const struct sync_entry *target)
+                                  const struct sync_entry *target,
+ bool is_recorded)
 {
     bool same;
 
@@ -54,28 +46,22 @@ enum sync_verdict sync_rule_judge(const struct sync_rule *r,
         return SYNC_COPY;
     }
     if (r->direction == COPY_ACROSS) {
-        same =
-            source->etag[0] != '\0' && strcmp(source->etag, target->etag) == 0;
+        same = (is_recorded && !r->checksum) ||
+               (source->etag[0] != '\0' && strcmp(source->etag, target->etag) == 0);
     } else if (r->direction == COPY_DOWN) {
         same = !r->checksum && is_stamped(r, &target->file, source);
     } else {
-        same = !r->checksum && !r->is_doubted &&
-               (is_older(r, &source->file, target) ||
-                is_stamped(r, &source->file, target));
+        same = !r->checksum && (is_recorded || is_stamped(r, &source->file, target));
     }
     return same || r->size_only ? SYNC_SAME : SYNC_COMPARE;
 }
 
-bool sync_rule_trusts_time(const struct sync_rule *r,
-                           const struct sync_entry *source,
-                           const struct sync_entry *target)
+bool sync_rule_is_settled(const struct folder_file *f, uint64_t now_ms)
 {
-    /* The ETag of a multipart upload depends on the size of its parts. */
-    bool in_parts =
-        strchr(source->etag, '-') != NULL || strchr(target->etag, '-') != NULL;
+    bool is_coarse = f->ctime_ns % 1000000000 == 0;
 
-    return !r->checksum && in_parts &&
-           source->time_ms + SYNC_MARGIN_MS < target->time_ms;
+    return f->ctime_ns / 1000000 + (is_coarse ? COARSE_TICK_MS : SYNC_TICK_MS) <
+           now_ms;
 }
 
 enum extra_step sync_rule_extra(struct extra_facts f)

@@ -10,9 +10,6 @@
 #include "cli/files/copy.h"
 #include "cli/transfer/folder.h"
 
-/* Times this close together do not show which came first: some stores and file
- * systems round them, and a store tells its clock in whole seconds. */
-#define SYNC_MARGIN_MS 2000
 /* Stamping changes the ctime that the stamp covers. A tick is long enough to do
  * that within one, also over a network, and short enough to wait for. */
 #define SYNC_TICK_MS 50
@@ -30,8 +27,6 @@ struct sync_rule {
     enum copy_direction direction;
     bool opens; /* the files are the objects' plaintext */
     bool size_only, checksum;
-    bool is_doubted;         /* the file has changed during its last upload */
-    uint64_t store_ahead_ms; /* of this machine's clock */
 };
 
 enum sync_verdict {
@@ -40,15 +35,16 @@ enum sync_verdict {
     SYNC_COMPARE /* only checksums can tell */
 };
 
+/* @is_recorded says that an earlier run has found these very two to be equal
+ * (sync_record.h). */
 enum sync_verdict sync_rule_judge(const struct sync_rule *r,
                                   const struct sync_entry *source,
-                                  const struct sync_entry *target);
+                                  const struct sync_entry *target,
+                                  bool is_recorded);
 
-/* Returns true if the object @target is taken for a copy of the object @source
- * of the same size, when no checksums can be compared. */
-bool sync_rule_trusts_time(const struct sync_rule *r,
-                           const struct sync_entry *source,
-                           const struct sync_entry *target);
+/* Returns true if each edit of @f after @now_ms will change its ctime. An edit
+ * within one tick of the disk's clock does not. */
+bool sync_rule_is_settled(const struct folder_file *f, uint64_t now_ms);
 
 /* What --delete knows after the copies of an object that the source lacks. */
 struct extra_facts {

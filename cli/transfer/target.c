@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
@@ -19,12 +18,11 @@ int target_examine(struct target *t, struct err *err)
 {
     if (!t->greeted) {
         struct s3_peer peer = {.time_ms = 0};
-        uint64_t here_ms = clock_real_ms();
+
         t->missing =
             s3_client_greet(t->client, t->bucket, &peer, NULL) == ERR_NO_BUCKET;
         t->kind = peer.offer;
         t->is_device = peer.is_device;
-        t->ahead_ms = peer.time_ms > here_ms ? peer.time_ms - here_ms : 0;
         t->greeted = true;
     }
     return t->missing

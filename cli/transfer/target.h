@@ -35,7 +35,6 @@ struct target {
     /* What the functions below have found out. It starts as zeroes. */
     bool greeted, missing, is_device;
     enum remote_kind kind;
-    uint64_t ahead_ms; /* how far its clock is ahead, or 0 */
     enum target_default encryption;
     /* The results of trials (client/s3_trial.h), which a mutex guards. */
     bool tried_upload;

@@ -23,7 +23,6 @@
 #include "cli/frame/parallel.h"
 #include "cli/frame/progress.h"
 #include "cli/transfer/objects.h"
-#include "cli/transfer/upload_doubt.h"
 #include "client/s3_client.h"
 #include "client/s3_trial.h"
 #include "crypto/digest.h"
@@ -31,7 +30,6 @@
 #define PIECE ((size_t)256 << 10)
 #define STATE_MAX ((size_t)128 << 10) /* it holds an upload's headers */
 #define STREAM_STEP 2000      /* parts of a stream after which they double */
-#define DOUBT_AHEAD_BYTES MIB /* see put_file */
 #define MEMORY_MAX GIB        /* for parts from elsewhere at a time */
 
 /* ---- parts in parallel ---- */
@@ -244,11 +242,10 @@ static int run_job(struct job *j, struct err *err)
     if (j->rc != 0) {
         return err_set(err, j->rc, "%s", j->err.text);
     }
-    /* An object of mixed parts would be newer than the file, and so look like
-     * a good copy of it. */
     if (j->before != NULL && has_changed(j->fd, j->before)) {
         return err_set(err, ERR_MISMATCH, "changed during the upload");
     }
+    j->upload.etag = j->o->etag;
     return s3_client_complete_upload(j->o->client, &j->upload, j->parts,
                                      j->count, err);
 }
@@ -352,6 +349,20 @@ static int resume(struct job *j, const char *state, const char *traits,
     adopt_parts(j, &there);
     s3_parts_free(&there);
     return 0;
+}
+
+char *upload_state_folder(const char *name)
+{
+    const char *base = getenv("XDG_STATE_HOME");
+    const char *home = getenv("HOME");
+
+    if (base != NULL && *base == '/') {
+        return mem_printf("%s/godwit/%s", base, name);
+    }
+    if (home != NULL && *home != '\0') {
+        return mem_printf("%s/.local/state/godwit/%s", home, name);
+    }
+    return NULL;
 }
 
 char *upload_state_path(const char *endpoint, const char *bucket,
@@ -464,7 +475,7 @@ static int put_single(const struct upload_options *o, struct s3_body body,
     struct s3_put p = put_of(o, bucket, key);
 
     p.body = body;
-    return s3_client_put_object(o->client, &p, NULL, err);
+    return s3_client_put_object(o->client, &p, o->etag, err);
 }
 
 int upload_bytes(const struct upload_options *o, const void *p, size_t len,
@@ -598,47 +609,20 @@ static int send_file(const struct upload_options *o, int fd,
     return put_plain(o, body, bucket, key, err);
 }
 
-/* The ctime also shows an edit that has put the modification time back. */
-static bool may_have_changed(int fd, const struct stat *before)
-{
-    struct stat now;
-
-    return has_changed(fd, before) || fstat(fd, &now) != 0 ||
-           now.st_ctim.tv_sec != before->st_ctim.tv_sec ||
-           now.st_ctim.tv_nsec != before->st_ctim.tv_nsec;
-}
-
-/* A file that takes a while is noted as doubtful before it is sent, because
- * this process may be killed before it sees the change. */
 static int put_file(const struct upload_options *o, int fd,
                     const struct stat *before, const char *path,
                     const char *bucket, const char *key, struct err *err)
 {
-    const struct upload_doubt doubt = {o->endpoint, bucket, key};
-    enum doubt_noted noted = (uint64_t)before->st_size >= DOUBT_AHEAD_BYTES
-                                 ? upload_doubt_note(doubt)
-                                 : DOUBT_NOT_NOTED;
     int rc = send_file(o, fd, before, path, bucket, key, err);
 
-    /* After a failure the object may be there too, or still be an old one. */
-    if (may_have_changed(fd, before)) {
-        noted = upload_doubt_note(doubt);
-    } else if (rc == 0 || noted == DOUBT_NEW) {
-        upload_doubt_clear(doubt);
-    }
     if (rc != 0) {
         return err_wrap(err, rc, "%s", path);
     }
     if (has_changed(fd, before)) {
-        return err_set(
-            err, ERR_IO,
-            "%s: changed during the upload; the object may mix old and new "
-            "bytes%s",
-            path,
-            noted == DOUBT_NOT_NOTED
-                ? "; this could not be noted in the home folder, so give the "
-                  "next sync --checksum"
-                : "");
+        return err_set(err, ERR_IO,
+                       "%s: changed during the upload; the object may mix old "
+                       "and new bytes",
+                       path);
     }
     return 0;
 }

@@ -40,10 +40,10 @@ struct upload_options {
     /* Unless NULL, it is set if no_clobber had to rely on that regardless. */
     _Atomic bool *wrote_blindly;
     struct progress *progress;
+    char **etag; /* unless NULL, gets that of the object, which the caller frees */
 };
 
-/* Sends the file @path. If that changes meanwhile, the object is noted as
- * doubtful (upload_doubt.h). */
+/* Sends the file @path, and fails if that changes meanwhile. */
 int upload_file(const struct upload_options *o, const char *path,
                 const char *bucket, const char *key, struct err *err);
 
@@ -74,6 +74,10 @@ int upload_source(const struct upload_options *o, const struct upload_source *s,
 
 /* Returns true if @etag is the MD5 of these bytes of the file @fd. */
 bool upload_same_md5(int fd, uint64_t offset, uint64_t size, const char *etag);
+
+/* Returns the path of @name in Godwit's part of the user's state folder, or
+ * NULL if the user has none. The caller frees it. */
+char *upload_state_folder(const char *name);
 
 /* Where the id of such an upload is kept; NULL: no home for it. free(). */
 char *upload_state_path(const char *endpoint, const char *bucket,

@@ -125,4 +125,4 @@ def test_sync_puts_an_older_object_of_the_same_size_back(t, s3, proxy, between):
         put_in_parts(t, s3, f"old/{name}/app", data, "CRC32")
     assert sync("old/2") == sync("old/1") == ["copy live/app"]
     assert sync("old/1") == sync("old/1", "--checksum") == []
-    assert sync("old/3", *["--checksum"] * between) == ["copy live/app"]
+    assert sync("old/3") == ["copy live/app"]

@@ -364,10 +364,7 @@ def test_the_next_sync_sends_an_edit_made_during_the_upload(t, monkeypatch, comm
                 command, *["-r"] * (command == "cp"), *words)
         store.during_upload = None
         assert t.run("sync", *words) == ["copy f"] and t.read("f") == b"n" * size
-        store.asked.clear()
         assert t.run("sync", *words) == []
-    assert store.asked == [("HEAD", ""), ("GET", "")]
-    assert os.listdir(t.tmp / "state/godwit/doubts") == []
 
 
 def test_a_move_to_a_device_does_not_wait_for_a_listing(t):

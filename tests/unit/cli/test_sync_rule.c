@@ -1,6 +1,6 @@
 /* test_sync_rule.c: what sync takes for unchanged.
  *
- * Goal: times decide only when they are evidence, whatever the clocks show.
+ * Goal: only evidence of identity spares a comparison, whatever the clocks show.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,49 +20,36 @@ static struct sync_entry object(const char *etag, uint64_t time_ms)
                                .time_ms = time_ms};
 }
 
-static enum sync_verdict upload(struct sync_rule r, uint64_t mtime_ms,
-                                uint64_t ctime_ms)
+static void age_is_no_evidence_but_a_record_is(void **state)
 {
-    struct sync_entry there = object("a", 100000);
-    struct sync_entry file = {.file = {.size = 5,
-                                       .regular = true,
-                                       .mtime_ns = mtime_ms * MS,
-                                       .ctime_ns = ctime_ms * MS}};
-
-    r.direction = COPY_UP;
-    return sync_rule_judge(&r, &file, &there);
-}
-
-static void only_a_clearly_older_file_is_not_read(void **state)
-{
-    const struct sync_rule plain = {.checksum = false};
+    const struct sync_entry newer = object("c-2", 100000);
+    const struct sync_entry sources[] = {
+        [COPY_UP] = {.file = {.size = 5, .regular = true, .ctime_ns = MS}},
+        [COPY_ACROSS] = object("a", 1)};
 
     (void)state;
-    assert_int_equal(upload(plain, 97999, 97999), SYNC_SAME);
-    assert_int_equal(upload(plain, 98000, 1), SYNC_COMPARE);
-    assert_int_equal(upload(plain, 1, 98000), SYNC_COMPARE);
-    assert_int_equal(upload((struct sync_rule){.checksum = true}, 1, 1),
-                     SYNC_COMPARE);
-    assert_int_equal(upload((struct sync_rule){.is_doubted = true}, 1, 1),
-                     SYNC_COMPARE);
-    assert_int_equal(
-        upload((struct sync_rule){.store_ahead_ms = 60000}, 50000, 50000),
-        SYNC_COMPARE);
+    for (int i = 0; i < 2; i++) {
+        struct sync_rule r = {.direction = i == 0 ? COPY_UP : COPY_ACROSS};
+        const struct sync_entry *from = &sources[r.direction];
+
+        assert_int_equal(sync_rule_judge(&r, from, &newer, false), SYNC_COMPARE);
+        assert_int_equal(sync_rule_judge(&r, from, &newer, true), SYNC_SAME);
+        r.checksum = true;
+        assert_int_equal(sync_rule_judge(&r, from, &newer, true), SYNC_COMPARE);
+    }
 }
 
-static void without_checksums_only_a_newer_multipart_copy_is_trusted(
-    void **state)
+static void a_file_settles_after_a_tick_of_its_disk(void **state)
 {
-    struct sync_rule r = {.direction = COPY_ACROSS};
-    struct sync_entry old = object("a", 1000), other = object("b", 9000);
-    struct sync_entry parts = object("c-2", 9000);
+    const struct folder_file fine = {.ctime_ns = 1001 * MS};
+    const struct folder_file coarse = {.ctime_ns = 1000 * MS};
 
     (void)state;
-    assert_true(sync_rule_trusts_time(&r, &old, &parts));
-    assert_false(sync_rule_trusts_time(&r, &parts, &old));
-    assert_false(sync_rule_trusts_time(&r, &old, &other));
-    r.checksum = true;
-    assert_false(sync_rule_trusts_time(&r, &old, &parts));
+    assert_false(sync_rule_is_settled(&fine, 0));
+    assert_false(sync_rule_is_settled(&fine, 1001 + SYNC_TICK_MS));
+    assert_true(sync_rule_is_settled(&fine, 1002 + SYNC_TICK_MS));
+    assert_false(sync_rule_is_settled(&coarse, 3000));
+    assert_true(sync_rule_is_settled(&coarse, 3001));
 }
 
 static void an_object_that_has_left_the_listing_is_not_yet_gone(void **state)
@@ -92,9 +79,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_object_that_has_left_the_listing_is_not_yet_gone),
-        cmocka_unit_test(only_a_clearly_older_file_is_not_read),
-        cmocka_unit_test(
-            without_checksums_only_a_newer_multipart_copy_is_trusted),
+        cmocka_unit_test(age_is_no_evidence_but_a_record_is),
+        cmocka_unit_test(a_file_settles_after_a_tick_of_its_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
