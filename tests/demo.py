@@ -224,7 +224,7 @@ def a_device(d):
     put_readings(d, 1, 50)
     d.until("50 readings are in the cluster", lambda: delivered(d) == 50)
     d.say("The cluster has them, but cannot read them. Their owner can:")
-    d.run("godwit cat s3://sensors/dev42/reading-7.json | head -c 16 | "
+    d.run("godwit cat --raw s3://sensors/dev42/reading-7.json | head -c 16 | "
           "od -An -tx1")
     opened = d.run("godwit cat --identity owner.key "
                    "s3://sensors/dev42/reading-7.json")

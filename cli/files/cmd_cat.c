@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/json/json_write.h"
@@ -21,6 +22,7 @@ struct options {
     uint64_t offset;
     uint64_t length;
     char *version;
+    bool raw;
     struct config_list identity;
     char *names;
     struct seal_names names_key;
@@ -36,6 +38,7 @@ static const struct config_row table[] = {
              "Write this version of a single object."),
     CLI_LIST("identity", identity, "FILE",
              "Open sealed objects with the identities in FILE."),
+    CLI_FLAG("raw", raw, "Write sealed objects as they are stored."),
     CLI_TEXT("names", names, "FILE",
              "Read objects whose names are sealed (encrypted). Give the names "
              "in plain text; the command seals them with the first identity "
@@ -60,13 +63,94 @@ static int to_unseal(void *arg, const void *p, size_t len, struct err *err)
     return unseal_update(arg, p, len, err);
 }
 
+[[nodiscard]] static int refuse_sealed(const struct buf *first, struct err *err)
+{
+    if (unseal_is_sealed(first->data, first->len)) {
+        return err_set(err, ERR_DENIED,
+                       "the object is sealed; --identity FILE opens it, and "
+                       "--raw writes its ciphertext");
+    }
+    return 0;
+}
+
+/* It holds the first bytes back until they show that the object is plain. */
+struct sniffer {
+    const struct s3_get *to;
+    struct buf first;
+    bool is_plain;
+};
+
+[[nodiscard]] static int pass_first(struct sniffer *s, struct err *err)
+{
+    if (refuse_sealed(&s->first, err) != 0) {
+        return ERR_DENIED;
+    }
+    s->is_plain = true;
+    return s->first.len > 0
+               ? s->to->sink(s->to->arg, s->first.data, s->first.len, err)
+               : 0;
+}
+
+static int to_sniffer(void *arg, const void *p, size_t len, struct err *err)
+{
+    struct sniffer *s = arg;
+
+    if (s->is_plain) {
+        return s->to->sink(s->to->arg, p, len, err);
+    }
+    buf_append(&s->first, p, len);
+    return s->first.len >= UNSEAL_SNIFF ? pass_first(s, err) : 0;
+}
+
+[[nodiscard]] static int get_plain(struct s3_client *c, const struct s3_get *g,
+                                   struct err *err)
+{
+    struct sniffer s = {.to = g};
+    struct s3_get sniffed = *g;
+    int rc;
+
+    CHECK(g->offset == 0); /* only the start tells */
+    sniffed.sink = to_sniffer;
+    sniffed.arg = &s;
+    rc = s3_client_get_object(c, &sniffed, err);
+    if (rc == 0 && !s.is_plain) {
+        rc = pass_first(&s, err);
+    }
+    buf_free(&s.first);
+    return rc;
+}
+
+/* This is for a range that leaves out some of the first bytes. */
+[[nodiscard]] static int get_plain_range(struct s3_client *c,
+                                         const struct s3_get *g,
+                                         struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf first = {};
+    const struct s3_get start = {.bucket = g->bucket,
+                                 .key = g->key,
+                                 .version = g->version,
+                                 .length = UNSEAL_SNIFF,
+                                 .into = &first};
+    int rc = s3_client_get_object(c, &start, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    return refuse_sealed(&first, err) != 0 ? ERR_DENIED
+                                           : s3_client_get_object(c, g, err);
+}
+
 static int get(const struct options *o, struct s3_client *c, struct s3_get *g,
                struct err *err)
 {
+    bool has_start =
+        o->offset == 0 && (o->length == 0 || o->length >= UNSEAL_SNIFF);
     int rc;
 
     if (o->identity.count == 0) {
-        rc = s3_client_get_object(c, g, err);
+        rc = o->raw      ? s3_client_get_object(c, g, err)
+             : has_start ? get_plain(c, g, err)
+                         : get_plain_range(c, g, err);
         /* An empty object satisfies no range, but is only shorter than asked.
          */
         return rc == ERR_RANGE && o->offset == 0 ? 0 : rc;
@@ -177,6 +261,9 @@ static int read_identities(struct options *o, struct err *err)
     if (rc != 0 || o->identity.count == 0) {
         return rc;
     }
+    if (o->raw) {
+        return err_set(err, ERR_BAD_INPUT, "--raw and --identity exclude each other");
+    }
     if (o->offset > 0 || o->length > 0) {
         return err_set(err, ERR_BAD_INPUT,
                        "--offset and --length refer to the stored bytes, and "
@@ -209,7 +296,8 @@ const struct cli_command cli_cat = {
     "Write objects to standard output, one after the other. A whole object is "
     "checked against its stored checksum; if it does not match, the command "
     "fails after the last byte. With --identity, each object is decrypted, so "
-    "it must have been sealed by Godwit or age.",
+    "it must have been sealed by Godwit or age. Without it, a sealed object is "
+    "refused, unless you give --raw.",
     table,
     CLI_ACT(act, struct options, 1, 1000000),
 };

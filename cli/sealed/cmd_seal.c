@@ -72,7 +72,7 @@ static const struct config_row open_table[] = {
             " or " SUFFIX_AGE "."),
     CLI_ROW(struct open_options, "armor", BOOL, armor, NULL, 0, 0, NULL,
             "Read ASCII armor, which age -a writes."),
-    CLI_ROW(struct open_options, "clobber", BOOL, clobber, "true", 0, 0, NULL,
+    CLI_ROW(struct open_options, "clobber", BOOL, clobber, NULL, 0, 0, NULL,
             "Replace an existing file that has other content."),
     CLI_ROW_JSON(struct open_options),
     CLI_ROWS_END,
@@ -87,8 +87,17 @@ static int open_input(const char *path, int *fd, struct err *err)
     return *fd < 0 ? err_errno(err, "%s", path) : 0;
 }
 
-/* A person is asked before a file is replaced that @output does not name. Sets
- * *@unasked if nobody has named @to or agreed to it. */
+static int check_json(bool json, const char *to, struct err *err)
+{
+    return json && special_is_output(to)
+               ? err_set(err, ERR_BAD_INPUT,
+                         "--json: the bytes would go to standard output too; "
+                         "give --output FILE")
+               : 0;
+}
+
+/* A person is asked before a sealed file is replaced that @output does not name.
+ * Sets *@unasked if nobody has named @to or agreed to it. */
 static int check_output(bool json, const char *output, const char *to,
                         bool *unasked, struct err *err)
 {
@@ -100,11 +109,7 @@ static int check_output(bool json, const char *output, const char *to,
         return err_set(err, ERR_EXISTS,
                        "%s: not replaced; name another file with --output", to);
     }
-    return json && special_is_output(to)
-               ? err_set(err, ERR_BAD_INPUT,
-                         "--json: the bytes would go to standard output too; "
-                         "give --output FILE")
-               : 0;
+    return check_json(json, to, err);
 }
 
 /* Returns true if replacing @path would destroy bytes. */
@@ -236,6 +241,10 @@ static int begin(struct sealing *s, const struct seal_options *o,
     }
     if (rc != 0) {
         return rc;
+    }
+    if (o->age && cli_is_given("algorithm") && algorithm != PRIM_CHACHA20_POLY1305) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--algorithm: an age file always has chacha20-poly1305");
     }
     if (o->age && o->compress) {
         return err_set(err, ERR_BAD_INPUT,
@@ -428,27 +437,26 @@ static bool would_lose_content(const struct whole_file *out)
     return !same;
 }
 
-/* Scripts rely on the replacement, so by default it gets only a warning. */
-static int check_replaced(const struct open_options *o, bool unasked,
-                          const struct whole_file *out, struct err *err)
+static int check_replaced(const struct open_options *o, struct whole_file *out,
+                          struct err *err)
 {
-    if ((o->clobber && !unasked) || !would_lose_content(out)) {
+    if (o->clobber) {
         return 0;
     }
-    if (!o->clobber) {
+    /* This also keeps a file that appears meanwhile, or cannot be examined. */
+    out->only_new = lstat(out->path, &(struct stat){}) != 0;
+    if (would_lose_content(out)) {
         return err_set(err, ERR_EXISTS,
-                       "%s: not replaced, because it has other content",
+                       "%s: not replaced, because it has other content; "
+                       "--clobber replaces it",
                        out->path);
     }
-    warnings_print(
-        "the output file has other content, and is replaced; "
-        "--no-clobber would keep it");
     return 0;
 }
 
 static int open_file(const struct open_options *o,
                      const struct unseal_identities *identities,
-                     const char *path, const char *to, bool unasked,
+                     const char *path, const char *to,
                      struct err *err)
 {
     struct whole_file out;
@@ -467,7 +475,7 @@ static int open_file(const struct open_options *o,
         if (rc != 0) {
             err_wrap(err, rc, "%s", path);
         } else {
-            rc = check_replaced(o, unasked, &out, err);
+            rc = check_replaced(o, &out, err);
         }
         rc = whole_file_end(&out, rc, err);
     }
@@ -480,7 +488,6 @@ static int act_open(void *options, int rest, char **argv, struct err *err)
     const struct open_options *o = options;
     struct unseal_identities identities = {NULL, 0};
     char *to = opened_name(o, argv[rest]);
-    bool unasked = false;
     int rc;
 
     if (o->identity.count == 0) {
@@ -490,13 +497,12 @@ static int act_open(void *options, int rest, char **argv, struct err *err)
                      "%s does not end in " SUFFIX " or " SUFFIX_AGE
                      ": give --output FILE",
                      argv[rest]);
-    } else if ((rc = check_output(o->common.json, o->output, to, &unasked,
-                                  err)) == 0 &&
+    } else if ((rc = check_json(o->common.json, to, err)) == 0 &&
                (rc = unseal_check_target_of_all(&o->identity, to, err)) == 0) {
         rc = unseal_read_identity_files(&o->identity, &identities, err);
     }
     if (rc == 0) {
-        rc = open_file(o, &identities, argv[rest], to, unasked, err);
+        rc = open_file(o, &identities, argv[rest], to, err);
     }
     if (rc == 0) {
         result_texts(o->common.json, STRINGS("input", argv[rest], "file", to));
@@ -523,8 +529,8 @@ const struct cli_command cli_open_command = {
     "--identity FILE [options] FILE",
     "open a sealed file",
     "Decrypt a file that was sealed by godwit seal, by a device or by age ('-' "
-    "is standard input). In scripts, give --no-clobber to keep a file that was "
-    "edited. The output file appears only when it is authentic and "
+    "is standard input). It replaces a file that has other content only "
+    "with --clobber. The output file appears only when it is authentic and "
     "complete. Bytes written to standard output are authentic, but complete "
     "only if the command succeeds. A new file's mode follows the umask.",
     open_table,

@@ -147,7 +147,7 @@ def test_cp_and_cat_open_what_they_download(server, tmp, key):
         sealed = plain + (".age" if options else ".sealed")
         godwit("seal", plain, "-r", to, *options)
         server.cli("cp", sealed, "s3://sealed/object")
-        assert server.cli("cat", "s3://sealed/object").stdout == read(sealed)
+        assert server.cli("cat", "--raw", "s3://sealed/object").stdout == read(sealed)
         back = os.path.join(tmp, "back")
         server.cli("cp", "--identity", path, "s3://sealed/object", back)
         assert read(back) == body
