@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/backoff.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -36,7 +37,7 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_TEXT("prefix", prefix, "PREFIX",
-             "add: replicate only the keys with this prefix."),
+             "add: replicate only the keys with this prefix; '' means all."),
     CLI_FLAG("removals", removals,
              "add: also replicate the permanent deletion of versions."),
     CLI_FLAG(
@@ -44,10 +45,12 @@ static const struct config_row table[] = {
         "add: replicate in both directions, including permanent deletions. The "
         "other store must run Godwit, and must have this store as a remote."),
     CLI_ROW(struct options, "rate", SIZE, rate, NULL, 0, INT64_MAX, "SIZE",
-            "add: send at most this many bytes a second, such as 10MiB."),
+            "add: send at most this many bytes a second, such as 10MiB; "
+"0 means no limit."),
     CLI_TEXT(
         "hours", hours, "FROM-TO",
-        "add: start transfers only between these hours (UTC), such as 22-6."),
+        "add: start transfers only between these hours (UTC), such as 22-6; "
+"'' means always."),
     CLI_FLAG("force", force,
              "check: also send what the check would withhold. This can undo "
              "deletions at the remote, but no erasure at a Godwit."),
@@ -240,47 +243,129 @@ static int check(const struct options *o, struct s3_client *client,
 
 /* ---- add and rm ---- */
 
-/* Rules without the way back would leave the other side's link refused. */
-static int replace_rules(struct s3_client *client, const char *bucket,
-                         struct s3_link_plan *plan, struct err *err)
+/* Sets *@is_linked if the bucket has a link of its own. A user may be allowed
+ * to put rules but not to read them, and must then say what is to be sent. */
+[[nodiscard]] static int read_link(const struct options *o,
+                                   struct s3_client *client, const char *bucket,
+                                   struct s3_replication *out, bool *is_linked,
+                                   struct err *err)
 {
-    struct s3_replication was = {.count = 0};
-    struct buf value = {0};
-    char *xml = NULL;
+    [[gnu::cleanup(buf_free)]] struct buf value = {};
+    char *xml = nullptr;
     int rc = s3_client_get_document(client, bucket, "replication", &xml, err);
-    bool linked =
-        rc == 0 &&
-        s3_replication_judge(xml, strlen(xml), &value, err) == S3_OK &&
-        s3_replication_read(value.data, value.len, &was) && !was.options.group;
-    bool ends = linked && (strcmp(was.remote, plan->remote) != 0 ||
-                           strcmp(was.bucket, plan->bucket) != 0);
-    bool widens = linked;
+    bool is_valid;
 
-    if (linked && !ends && was.options.both) {
-        plan->options.both = plan->removals = true;
+    if (rc == ERR_NOT_FOUND || (rc == ERR_DENIED && o->prefix != nullptr)) {
+        return 0;
     }
-    for (size_t i = 0; i < was.count && widens; i++) {
-        widens = (was.rules[i].prefix[0] != '\0' && plan->prefix[0] == '\0') ||
-                 was.rules[i].tags.count > 0;
+    if (rc == ERR_DENIED) {
+        return err_wrap(err, rc,
+                        "the bucket may have a link with a filter, so give "
+                        "--prefix, which may be ''");
     }
-    if (ends) {
-        warnings_print_as("link", "this ends the link to %s/%s", was.remote,
-                          was.bucket);
+    if (rc != 0) {
+        return rc;
     }
-    if (widens) {
-        warnings_print_as(
-            "link", "this drops the link's filter, and sends all objects%s",
-            plan->prefix[0] != '\0' ? " with the prefix" : "");
-    }
-    if ((ends || widens) && cli_is_typed() &&
-        !cli_confirm("Replace the link?")) {
-        rc = err_set(err, ERR_PRECONDITION, "the link was not changed");
-    }
-    s3_replication_free(&was);
-    buf_free(&value);
+    is_valid = s3_replication_judge(xml, strlen(xml), &value, err) == S3_OK &&
+               s3_replication_read(value.data, value.len, out);
     free(xml);
-    /* A user may be allowed to put rules but not to read them. */
-    return rc == ERR_NOT_FOUND || rc == ERR_DENIED ? 0 : rc;
+    if (!is_valid) {
+        return err_set(err, ERR_CORRUPT,
+                       "the bucket's replication rules cannot be understood");
+    }
+    *is_linked = !out->options.group;
+    return 0;
+}
+
+/* The plan has one rule, with a prefix and nothing about encryption. */
+[[nodiscard]] static int check_rules_fit(const struct options *o,
+                                         const struct s3_replication *was,
+                                         struct err *err)
+{
+    for (size_t i = 0; i < was->count; i++) {
+        const struct s3_replication_rule *rule = &was->rules[i];
+
+        if (rule->kms_key != nullptr || rule->skips_kms) {
+            return err_set(err, ERR_PRECONDITION,
+                           "this would drop what the link's rules say about "
+                           "SSE-KMS; change them with PutBucketReplication");
+        }
+        if (o->prefix == nullptr && (i > 0 || rule->tags.count > 0)) {
+            return err_set(err, ERR_PRECONDITION,
+                           "this would drop the link's filters; change them "
+                           "with PutBucketReplication, or replace them with "
+                           "--prefix");
+        }
+    }
+    return 0;
+}
+
+/* Gives @plan the settings of the link @was that the options do not name. */
+[[nodiscard]] static int keep_settings(const struct options *o,
+                                       const struct s3_replication *was,
+                                       struct s3_link_plan *plan,
+                                       struct err *err)
+{
+    bool removals = true;
+
+    if (strcmp(was->remote, plan->remote) != 0 ||
+        strcmp(was->bucket, plan->bucket) != 0) {
+        return err_set(err, ERR_EXISTS,
+                       "the bucket has a link to %s/%s; first end it with "
+                       "godwit link rm",
+                       was->remote, was->bucket);
+    }
+    /* Rules without the way back would leave the other side's link refused. */
+    if (was->options.both && cli_is_given("both") && !o->both) {
+        return err_set(err, ERR_EXISTS,
+                       "--no-both: first end the two-way link with godwit "
+                       "link rm");
+    }
+    if (check_rules_fit(o, was, err) != 0) {
+        return ERR_PRECONDITION;
+    }
+    CHECK(was->count > 0); /* a valid configuration has a rule */
+    for (size_t i = 0; i < was->count; i++) {
+        removals = removals && was->rules[i].removals;
+    }
+    plan->options.both = o->both || was->options.both;
+    plan->removals = cli_is_given("removals") ? o->removals : removals;
+    if (o->prefix == nullptr) {
+        plan->prefix = was->rules[0].prefix;
+    }
+    if (!cli_is_given("rate")) {
+        plan->options.rate = was->options.rate;
+    }
+    if (o->hours == nullptr) {
+        plan->options.from_hour = was->options.from_hour;
+        plan->options.to_hour = was->options.to_hour;
+    }
+    return 0;
+}
+
+/* Completes @plan by the bucket's link, and appends its rules to @out. */
+[[nodiscard]] static int write_rules(const struct options *o,
+                                     struct s3_client *client,
+                                     const char *bucket,
+                                     struct s3_link_plan plan, struct buf *out,
+                                     struct err *err)
+{
+    [[gnu::cleanup(s3_replication_free)]] struct s3_replication was = {};
+    bool is_linked = false;
+    int rc = read_link(o, client, bucket, &was, &is_linked, err);
+
+    if (rc != 0 ||
+        (is_linked && (rc = keep_settings(o, &was, &plan, err)) != 0)) {
+        return rc;
+    }
+    if (plan.options.both && cli_is_given("removals") && !o->removals) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--no-removals: a two-way link always replicates "
+                       "permanent deletions");
+    }
+    plan.removals = plan.removals || plan.options.both;
+    s3_replication_write(&plan, out);
+    return 0;
 }
 
 static int put_rules(struct s3_client *client, const char *bucket,
@@ -316,13 +401,13 @@ static int add_link(const struct options *o, struct s3_client *client,
     struct s3_link_plan plan = {
         .bucket = to[len] == '/' ? to + len + 1 : bucket,
         .prefix = o->prefix != NULL ? o->prefix : "",
-        .removals = o->removals || o->both,
+        .removals = o->removals,
         .options = {.both = o->both, .rate = o->rate}};
     struct buf rules = {0};
     char *remote;
     int rc;
 
-    if (o->hours != NULL && !s3_link_hours_parse(o->hours, &plan.options)) {
+    if (o->hours != NULL && o->hours[0] != '\0' && !s3_link_hours_parse(o->hours, &plan.options)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--hours: must be two different hours, such as 22-6");
     }
@@ -333,8 +418,7 @@ static int add_link(const struct options *o, struct s3_client *client,
                        to);
     }
     plan.remote = remote = mem_strndup(to, len);
-    rc = replace_rules(client, bucket, &plan, err);
-    s3_replication_write(&plan, &rules);
+    rc = write_rules(o, client, bucket, plan, &rules, err);
     if (rc == 0) {
         rc = put_rules(client, bucket, &rules, err);
     }
@@ -411,9 +495,8 @@ static const struct cli_verb verbs[] = {
      "check."},
     {"add BUCKET REMOTE[/BUCKET]",
      "Replicate a bucket's existing objects and all later changes. Both "
-     "buckets must be versioned. add replaces the bucket's replication rules, "
-     "but a two-way link to the same bucket stays two-way. If that ends "
-     "another link, or drops a filter, add warns, and on a terminal it asks."},
+     "buckets must be versioned. If the bucket has this link already, add "
+     "changes only the settings that you name."},
     {"check BUCKET",
      "Compare a bucket with its remote, and repair both. It sends what is "
      "missing or different there, heals what is lost here, and waits for the "
