@@ -389,14 +389,14 @@ static int check_file(struct audit_check *c, const char *path, struct err *err)
     if (f == NULL) {
         return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
     }
-    while (rc == 0 && (n = getline(&line, &room, f)) > 0) {
+    while (rc == 0 && (n = getline(&line, &room, f)) > 0 && !ferror(f)) {
         size_t len = (size_t)n;
         const char *plain = text_file_trim(line, &len);
         rc = text_file_is_utf16(line, (size_t)n) /* PowerShell's '>' */
                  ? err_set(err, ERR_BAD_INPUT, TEXT_FILE_NOT_UTF8)
                  : audit_check_line(c, plain, len, err);
     }
-    if (rc == 0 && ferror(f)) {
+    if (rc == 0 && (ferror(f) || !feof(f))) {
         rc = err_set(err, ERR_IO, "%s", strerror(errno));
     }
     free(line);

@@ -1,6 +1,7 @@
 #include "cli/files/export.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -282,11 +283,14 @@ static int make_folder(const char *folder, struct err *err)
     if (d == NULL) {
         return rc != 0 ? rc : err_errno(err, "%s", folder);
     }
-    for (const struct dirent *e; rc == 0 && (e = readdir(d)) != NULL;) {
+    for (const struct dirent *e; rc == 0 && (errno = 0, e = readdir(d)) != NULL;) {
         if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0) {
             rc =
                 err_set(err, ERR_EXISTS, "%s: the folder is not empty", folder);
         }
+    }
+    if (rc == 0 && errno != 0) {
+        rc = err_errno(err, "%s", folder);
     }
     closedir(d);
     return rc;

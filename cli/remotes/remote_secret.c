@@ -17,6 +17,7 @@ static int ask_secret(struct buf *out, struct err *err)
     char line[SECRET_MAX] = "";
     struct termios before, quiet;
     bool terminal = tcgetattr(STDIN_FILENO, &before) == 0;
+    int rc = 0;
 
     if (terminal) {
         quiet = before;
@@ -24,7 +25,9 @@ static int ask_secret(struct buf *out, struct err *err)
         tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet);
         fputs("secret key: ", stderr);
     }
-    if (fgets(line, sizeof line, stdin) != NULL) {
+    if (fgets(line, sizeof line, stdin) == nullptr || ferror(stdin)) {
+        rc = ferror(stdin) ? err_errno(err, "standard input") : 0;
+    } else {
         line[strcspn(line, "\r\n")] = '\0';
         buf_str(out, line);
     }
@@ -33,6 +36,9 @@ static int ask_secret(struct buf *out, struct err *err)
         fputc('\n', stderr);
     }
     mem_wipe(line, sizeof line);
+    if (rc != 0) {
+        return rc;
+    }
     return out->len > 0 ? 0
                         : err_set(err, ERR_BAD_INPUT, "no secret was given");
 }

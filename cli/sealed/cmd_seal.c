@@ -295,9 +295,16 @@ static int seal_bytes(struct sealing *s, int in, struct err *err)
 static int check_no_identity(const char *to, struct err *err)
 {
     struct unseal_identities there;
+    int rc;
 
-    if (strcmp(to, "-") == 0 || special_is(to) ||
-        unseal_read_identities(to, &there, err) != 0) {
+    if (strcmp(to, "-") == 0 || special_is(to)) {
+        return 0;
+    }
+    rc = unseal_read_identities(to, &there, err);
+    if (rc == ERR_IO) {
+        return err_wrap(err, rc, "not replaced: it may be an identity file");
+    }
+    if (rc != 0) {
         return 0;
     }
     unseal_identities_free(&there);

@@ -278,7 +278,7 @@ static unsigned take_authorities(const char *certs)
     if (dir == NULL && access(folder, F_OK) == 0) {
         IGNORE("the folder %s, which cannot be read", folder);
     }
-    for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+    for (struct dirent *e; dir != NULL && (errno = 0, e = readdir(dir)) != NULL;) {
         char *path = mem_printf("%s/%s", folder, e->d_name);
         struct err err = {{0}};
         struct stat st;
@@ -290,6 +290,9 @@ static unsigned take_authorities(const char *certs)
             IGNORE("%s", err.text);
         }
         free(path);
+    }
+    if (dir != NULL && errno != 0) {
+        IGNORE("the rest of the folder %s, which cannot be read", folder);
     }
     if (dir != NULL) {
         closedir(dir);
