@@ -126,9 +126,7 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     }
     if (o->subject != NULL &&
         strcmp(o->subject + strcspn(o->subject, "="), "=") == 0) {
-        warnings_print(
-            "--subject has no value, so it selects the objects whose field is "
-            "empty");
+        return err_set(err, ERR_BAD_INPUT, "--subject: the value is empty");
     }
     if (o->hide_older && o->version == NULL && ways == 0) {
         return err_set(err, ERR_BAD_INPUT,

@@ -45,8 +45,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "room", UINT, room, "100000", 1, 10000000, "N",
             "target add: the maximum number of events queued for the target. "
             "The limit applies to each partition of the catalogue. Further "
-            "events are dropped and counted. Without it, an existing target "
-            "gets the default."),
+            "events are dropped and counted. An existing target keeps "
+            "its limit."),
     CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -120,29 +120,10 @@ static int retry_or_drop(const struct options *o, bool retry, const char *name,
     return rc;
 }
 
-/* Returns 0 if there is no such target, or the caller may not list targets. */
-static uint64_t room_of(const struct options *o, const char *name)
-{
-    struct answer a = {0};
-    uint64_t room = 0;
-
-    if (cli_ask(&o->common, "GET", "/-/events", NULL, &a, &(struct err){{0}}) ==
-        0) {
-        ANSWER_EACH (item, a.root, "targets") {
-            if (strcmp(answer_text(item, "name"), name) == 0) {
-                room = answer_u64(item, "room?");
-            }
-        }
-    }
-    answer_free(&a);
-    return room;
-}
-
 static int add(const struct options *o, const char *name, struct err *err)
 {
     struct buf secret = {0}, password = {0}, body = {0};
     struct answer a = {0};
-    uint64_t old_room = 0;
     int rc = 0;
 
     if (o->url == NULL) {
@@ -162,18 +143,15 @@ static int add(const struct options *o, const char *name, struct err *err)
                         secret.len > 0 ? (char *)secret.data : NULL, "password",
                         password.len > 0 ? (char *)password.data : NULL,
                         "users", o->users));
-        json_write_u64(&w, "room", o->room);
+        if (cli_is_given("room")) {
+            json_write_u64(&w, "room", o->room);
+        }
         json_write_finish(&w);
-        old_room = room_of(o, name);
         rc = cli_post(&o->common, "/-/events", NULL, &body, &a, err);
     }
     if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         answer_print_set(a.root, "secret: {secret}\n");
         printf("ARN for notification rules: arn:aws:sqs:::%s\n", name);
-    }
-    if (rc == 0 && old_room != 0 && old_room != o->room) {
-        fprintf(stderr, "note: --room has changed from %llu to %llu\n",
-                (unsigned long long)old_room, (unsigned long long)o->room);
     }
     if (rc == 0) {
         misspelt_users(&o->common, o->users);

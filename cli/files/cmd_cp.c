@@ -323,6 +323,10 @@ static int check(const struct options *o, const struct copy *c, struct err *err)
                        "--subject: works only with -r, from a store to a "
                        "folder, and without --where");
     }
+    if (c->o->skip_unsorted && c->o->subject == nullptr) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--skip-unsorted: works only with --subject");
+    }
     if (c->o->subject != NULL && (o->c.dry_run || o->c.filter.count > 0)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--subject: cannot be combined with --dry-run, "
@@ -417,6 +421,11 @@ static int check_words(const struct options *o, char *const *names, int count,
     if (rc == 0 && o->c.common.json && special_is_output(target)) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "--json: cannot be used when TARGET is standard output");
+    }
+    if (rc == 0 && o->c.copy.subject != nullptr && strcmp(target, "-") == 0) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--subject: an export needs a folder, and cannot go to "
+                     "standard output");
     }
     if (rc == 0 && o->among && !takes_many(target)) {
         rc = err_set(err, ERR_BAD_INPUT,

@@ -273,6 +273,10 @@ static int check(const struct copy_command *o, const struct copy *c,
                        "--metadata, --tag, --cache-control and --storage-class "
                        "work only when copying files to a store");
     }
+    if (o->copy.content_type != nullptr && c->direction == COPY_DOWN) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--content-type: works only when copying to a store");
+    }
     if (o->encryption != NULL && c->direction != COPY_ACROSS) {
         return err_set(
             err, ERR_BAD_INPUT,

@@ -20,7 +20,6 @@
 #include "cli/frame/pager.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/stores.h"
-#include "cli/frame/warnings.h"
 #include "cli/transfer/unseal.h"
 #include "client/s3_about.h"
 
@@ -304,11 +303,6 @@ int export_subject(const struct copy *c, const char *prefix, const char *folder,
     char *whole = mem_printf("%s/index.jsonl", folder);
     int rc = make_folder(folder, err);
 
-    if (rc == 0 && strcmp(folder, "-") == 0) {
-        warnings_print(
-            "an export cannot go to standard output; it "
-            "goes into the folder ./-");
-    }
     if (rc == 0 && (rc = whole_file_open(partial, &x.index, err)) == 0) {
         rc = export_pages(&x, prefix, err);
         rc = rc == 0 ? judge(&x, err) : rc;

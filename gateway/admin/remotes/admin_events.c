@@ -225,7 +225,7 @@ static int put_broker(struct request *r, const struct asked *a,
     return rc;
 }
 
-static int store_target(struct request *r, const struct asked *a, char *drawn,
+static int store_target(struct request *r, struct asked *a, char *drawn,
                         struct err *err)
 {
     struct meta_event_target *list = NULL;
@@ -238,6 +238,9 @@ static int store_target(struct request *r, const struct asked *a, char *drawn,
     }
     for (size_t i = 0; i < count; i++) {
         old = strcmp(list[i].name, a->name) == 0 ? &list[i] : old;
+    }
+    if (a->room == 0) {
+        a->room = old != nullptr ? old->room : EVENT_ROOM;
     }
     rc = a->is_broker ? put_broker(r, a, old, err)
                       : put_endpoint(r, a, old, drawn, err);

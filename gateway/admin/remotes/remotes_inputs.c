@@ -33,8 +33,8 @@ ADMIN_INPUTS(AdminEventTarget,
         IN_TEXT("users",
             "Who may send events to it (docs/reference/ACCESS.md), separated "
             "by commas, or *. If omitted, an existing target keeps its users"),
-        IN_NUMBER("room", "The size of its queue", 1, EVENT_ROOM_MAX,
-            .otherwise = EVENT_ROOM, .nullable = true)));
+        IN_NUMBER("room", "The size of its queue. If omitted, an existing target keeps its size, and a new one gets 100000", 1, EVENT_ROOM_MAX,
+            .nullable = true)));
 
 ADMIN_INPUTS(AdminEventTargetRemove, PARAMS(NAME));
 

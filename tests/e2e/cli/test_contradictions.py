@@ -1,8 +1,6 @@
 """Goal: a command obeys every option that it is given, or refuses the line."""
 import pytest
 
-from rig.server import run_godwit
-
 
 def test_repeated_names_add_up(server):
     server.cli("user", "add", "ann", "--attach", "readwrite", "--attach", "diagnostics,readonly", "--account", "root")
@@ -18,7 +16,14 @@ def test_repeated_names_add_up(server):
     ("server --gc-delay 1h --gc-delay 2h", "--gc-delay: is given twice"),
     ("user policy ann --attach a,b --detach b", "name the same policy"),
     ("user ls --data folder --profile other", "--data and --profile exclude each other"),
+    ("erase s3://abc --subject person=", "--subject: the value is empty"),
+    ("erase s3://abc/key --hide-older", "--hide-older: needs --version-id"),
+    ("share --upload s3://abc/folder/", "names a folder"),
+    ("cp -r --subject a=b s3://abc -", "cannot go to standard output"),
+    ("cp -r --skip-unsorted s3://abc folder", "works only with --subject"),
+    ("cp --content-type a/b s3://abc/key file", "works only when copying to a store"),
+    ("cat --raw --identity key s3://abc/key", "--raw and --identity exclude each other"),
     ("ls --ca file --insecure", "--ca and --insecure exclude each other")])
 def test_a_contradiction_is_refused(server, tmp_path, line, reason):
-    done = run_godwit(*line.split(), cwd=tmp_path, env={"GODWIT_ENDPOINT": server.endpoint})
+    done = server.cli(*line.split(), cwd=tmp_path, check=False, text=True)
     assert done.returncode == 2 and reason in done.stderr, done.stderr

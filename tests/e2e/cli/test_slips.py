@@ -86,9 +86,9 @@ def test_a_regular_expression_as_a_filter_is_named(t):
         assert "regular" not in t.fails(0, "", *remove, pattern)
 
 
-def test_a_repeated_event_target_tells_that_its_room_changes(t, proxy):
+def test_a_repeated_event_target_keeps_its_room(t, proxy):
     add = "event", "target", "add", t.bucket, "--url", proxy(lambda *_: False)
-    for _ in "new", "unchanged":
-        assert t.fails(0, "", *add, "--room", "500000") == ""
-    t.fails(0, "--room has changed from 500000 to 100000", *add)
+    t.server.cli(*add, "--room", "500000")
+    t.server.cli(*add)
+    assert [target["room"] for target in t.lines("event", "ls")[0]["targets"] if target["name"] == t.bucket] == [500000]
     t.server.cli("event", "target", "rm", t.bucket)

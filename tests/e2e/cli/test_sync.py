@@ -622,7 +622,6 @@ def test_a_slip_of_habit_is_explained(t):
     t.run("sync", t.dir, t.url)
     t.fails(1, "for a single object, leave out -r", "cp", "-r", f"{t.url}/a", t.dir)
     t.fails(2, "did you mean --recursive --force?", "rm", "-rf", t.url)
-    t.fails(0, "names a folder", "share", "--upload", f"{t.url}/in/")
 
 
 def test_no_slip_costs_the_key_or_the_objects(t):

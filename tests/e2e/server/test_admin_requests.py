@@ -124,11 +124,6 @@ def test_an_erasure_takes_parameters_that_select_nothing(root):
     answer(root, "POST", "erasures?bucket=people&key=a&field=&value=")
 
 
-def test_the_command_warns_of_a_subject_without_a_value(store, root):
-    done = store.cli("erase", "s3://people", "--subject", "who=", "--dry-run")
-    assert b"it selects the objects whose field is empty" in done.stderr
-
-
 def test_a_dry_run_is_never_carried_out(root):
     before = answer(root, "GET", "policy?bucket=people")
     assert ask(root, "POST", "policy?dryrun", {"version": 1, "bucket": "people", "subject": "other"}).status == 400
