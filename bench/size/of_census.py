@@ -270,7 +270,7 @@ def replicate(c: Census) -> None:
         return c.ask("/-/links")["links"][0]["owed"]
 
     goal = owed() - 1000
-    c.command("link add linked far", then=lambda: owed() <= goal)
+    c.command("link add linked far --hours=", then=lambda: owed() <= goal)
     c.command("link add linked far --hours {LATER}", LATER=distant_hours())
 
 

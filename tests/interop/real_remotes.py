@@ -164,6 +164,7 @@ def try_unlocked_destination(link: Link) -> None:
     link.there.put_bucket_versioning(Bucket="unlocked", VersioningConfiguration={"Status": "Enabled"})
     said = link.godwit.cli("link", "add", "locked", f"{link.name}/unlocked").stderr
     assert b"lacks Object Lock" in said, said
+    link.godwit.cli("link", "rm", "locked")
     assert b"Object Lock" not in link.godwit.cli("link", "add", "locked", link.name).stderr
 
 

@@ -47,7 +47,8 @@ ssize_t read(int fd, void *p, size_t len)
 
 ssize_t pread64(int fd, void *p, size_t len, off64_t at)
 {
-    typeof(&pread64) next = __extension__(typeof(next)) dlsym(RTLD_NEXT, "pread64");
+    typeof(&pread64) next =
+        __extension__(typeof(next)) dlsym(RTLD_NEXT, "pread64");
 
     return admits(fd, at, &len) ? next(fd, p, len, at) : -1;
 }
@@ -55,7 +56,8 @@ ssize_t pread64(int fd, void *p, size_t len, off64_t at)
 struct dirent64 *readdir64(DIR *dir)
 {
     int before = errno;
-    typeof(&readdir64) next = __extension__(typeof(next)) dlsym(RTLD_NEXT, "readdir64");
+    typeof(&readdir64) next =
+        __extension__(typeof(next)) dlsym(RTLD_NEXT, "readdir64");
 
     errno = is_bad(dirfd(dir)) ? EIO : before;
     return is_bad(dirfd(dir)) ? nullptr : next(dir);

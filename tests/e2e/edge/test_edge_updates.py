@@ -268,13 +268,13 @@ def test_wrong_commands_are_refused(store, owner, tmp_path):
             (("keygen", owner.path), "File exists"),
             ((*sign, "2", owner.path), "not a program"),
             ((*sign, "2-beta", EDGE), "--version"),
-            ((*sign, "2", "--key", str(tmp_path / "any.c"), EDGE), "--key"),
+            (("sign", "--key", str(tmp_path / "any.c"), *sign[3:], "2", EDGE), "--key"),
             (update[:-1], "usage"),
             ((*update, "s3://releases/short"), "incomplete"),
             ((*update, "s3://releases/text"), "not a release"),
             ((*update, "s3://releases/none"), "NoSuchKey"),
-            ((*update, "s3://releases/whole", "--share", "101"), "share"),
-            ((*update, "s3://releases/whole", "--group", "no"), "no such group")]:
+            (("update", "--group", "wrong", "--release", "s3://releases/whole", "--share", "101"), "share"),
+            (("update", "--group", "no", *update[3:], "s3://releases/whole"), "no such group")]:
         out = store.cli("edge", *arguments, "--ca", store.tls_ca, check=False)
         assert out.returncode != 0 and reason in out.stderr.decode(), arguments
     assert not (tmp_path / "out").exists()

@@ -148,6 +148,9 @@ def test_cp_and_cat_open_what_they_download(server, tmp, key):
         godwit("seal", plain, "-r", to, *options)
         server.cli("cp", sealed, "s3://sealed/object")
         assert server.cli("cat", "--raw", "s3://sealed/object").stdout == read(sealed)
+        for part in [], ["--json"], ["--offset", "200"], ["--length", "4"]:
+            done = server.cli("cat", *part, "s3://sealed/object", check=False)
+            assert (done.returncode, done.stdout) == (1, b"") and b"is sealed" in done.stderr
         back = os.path.join(tmp, "back")
         server.cli("cp", "--identity", path, "s3://sealed/object", back)
         assert read(back) == body
@@ -246,22 +249,16 @@ def test_a_person_is_asked_before_an_unnamed_file_is_replaced(tmp, key):
 
     path, to = key
     plain = write(tmp, "plain", b"first")
-    seal, reopen = ("seal", plain, "-r", to), ("open", plain + ".sealed", "--identity", path)
+    seal = "seal", plain, "-r", to
     assert on_a_terminal(b"n\n", *seal) == 0
-    write(tmp, "plain", b"edited")
-    assert on_a_terminal(b"n\n", *reopen) == 1 and read(plain) == b"edited"
     assert on_a_terminal(b"n\n", *seal) == 1
-    for run in (lambda: on_a_terminal(b"y\n", *reopen), lambda: godwit(*reopen).returncode,
-                lambda: on_a_terminal(b"n\n", *reopen, "--output", plain)):
-        write(tmp, "plain", b"edited")
-        assert run() == 0 and read(plain) == b"first"
+    assert on_a_terminal(b"y\n", *seal) == on_a_terminal(b"n\n", *seal, "--output", plain + ".sealed") == 0
     for name, how in UNATTENDED.items():
-        write(tmp, "plain", b"edited")
-        status, shown = on_terminal(b"n\n", [GODWIT, *reopen], how)
-        assert (status, read(plain)) == (0, b"first") and b"[y/N]" not in shown, name
+        status, shown = on_terminal(b"n\n", [GODWIT, *seal], how)
+        assert status == 0 and b"[y/N]" not in shown, name
 
 
-def test_open_warns_of_other_content_and_keeps_it_with_no_clobber(tmp, key):
+def test_open_replaces_other_content_only_with_clobber(tmp, key):
     path, to = key
     body = blob(MIB)
     plain = write(tmp, "plain", body)
@@ -270,9 +267,10 @@ def test_open_warns_of_other_content_and_keeps_it_with_no_clobber(tmp, key):
     for there, differs in (body, False), (b"", False), (body + b"x", True), (body[:-1], True), (body[::-1], True):
         write(tmp, "plain", there)
         reopen = ["open", plain + ".sealed", "--identity", path]
-        godwit(*reopen, "--no-clobber", status=int(differs))
-        assert read(plain) == (there if differs else body)
-        assert (b"--no-clobber" in godwit(*reopen).stderr) == differs and read(plain) == body
+        for named in [], ["--output", plain]:
+            assert (b"--clobber" in godwit(*reopen, *named, status=int(differs)).stderr) == differs
+            assert read(plain) == (there if differs else body)
+        assert godwit(*reopen, "--clobber").stderr == b"" and read(plain) == body
         assert left_in(tmp) == ["key", "plain", "plain.sealed"]
 
 
@@ -284,6 +282,7 @@ def test_wrong_questions_are_answered(tmp, key):
             (("seal", plain), b"--recipient"),
             (("seal", plain, "-r", mistyped), b"not a recipient"),
             (("seal", plain, "-r", to, "--algorithm", "rot13"), b"rot13"),
+            (("seal", plain, "-r", to, "--age", "--algorithm", "aes-256-gcm"), b"always has chacha20"),
             (("open", plain, "--identity", path), b"give --output FILE"),
             (("open", plain + ".sealed"), b"--identity FILE is required"),
             (("open", "-", "--identity", plain), b"plain:1: not an identity"),

@@ -162,21 +162,18 @@ def test_metadata_in_latin_1_leaves_all_json_valid(tmp_path):
 def test_a_name_is_synced_before_success_is_reported(store, tmp_path):
     library, disk = power_cut.build_library(tmp_path), tmp_path / "disk"
     disk.mkdir()
-    said = b""
     store.boto.create_bucket(Bucket="synced")
     store.boto.put_object(Bucket="synced", Key="synced", Body=b"x", Metadata={"person": "synced"})
     export = "cp", "-r", "--subject", "person=synced", "s3://synced"
-    for command, folder in (((*export, "-"), disk / "-"), (("cp", "s3://synced/synced", "copy"), disk),
+    for command, folder in (((*export, "out"), disk / "out"), (("cp", "s3://synced/synced", "copy"), disk),
                             (("identity", "create", "--output", "identity"), disk)):
         cut = power_cut.PowerCut(library, tmp_path / "cut", str(folder))
         cut.arm("list")
         more = ("--ca", store.tls_ca) if command[0] == "cp" else ()
-        done = store.cli(*command, *more, env=cut.env, cwd=disk)
+        store.cli(*command, *more, env=cut.env, cwd=disk)
         assert cut.steps()[-1] == f"sync {folder}", command
-        said += done.stderr
     # The rig sees the index's rename only by an absolute path.
     cut = power_cut.PowerCut(library, tmp_path / "cut", str(disk))
     cut.arm("list")
     store.cli(*export, str(disk / "ex"), "--ca", store.tls_ca, env=cut.env)
     assert cut.steps()[-2:] == [f"rename {disk}/ex/index.jsonl", f"sync {disk}/ex"]
-    assert b"into the folder ./-" in said

@@ -8,8 +8,6 @@ import pytest
 
 from rig.events.receiver import Receiver
 from rig.remotes.link_ends import Ends, restore
-from rig.server import GODWIT
-from rig.terminal import on_terminal
 
 
 @pytest.fixture(scope="module")
@@ -100,35 +98,33 @@ def test_a_late_replica_has_a_lower_sequencer_than_the_current_version(ends):
     assert order[0] == current == listed[0] and [v for v in order if v in listed] == listed
 
 
-def test_a_terminal_is_asked_before_a_link_loses_its_filter_or_its_destination(ends):
-    def add(answer, *words):
-        status, shown = on_terminal(answer, [GODWIT, "link", "add", here.bucket["Bucket"], *words,
-                                             "--data", here.server.data])
-        link = here.s3.get_bucket_replication(**here.bucket)["ReplicationConfiguration"]["Rules"][0]
-        return (status, b"[y/N]" in shown, link["Filter"].get("Prefix", ""),
-                link["Destination"]["Bucket"].split(":")[3])
+def test_link_add_keeps_what_it_does_not_name(ends):
+    def add(*options):
+        here.cli("link", "add", here.bucket["Bucket"], "godwit", *options)
+        rules = here.server.raw().request("GET", here.bucket["Bucket"], query={"replication": ""}).body
+        return [setting in rules for setting in (b">public/<", b"<DeleteReplication>", b"<Hours>22-6<", b"<Rate>1048576<")]
 
     here, _ = ends.new_bucket()
-    assert add(b"n\n", "godwit", "--prefix", "public/") == (0, False, "public/", "godwit")
-    assert add(b"n\n", "godwit", "--rate", "1MiB") == (1, True, "public/", "godwit")
-    assert add(b"n\n", "plain", "--prefix", "public/") == (1, True, "public/", "godwit")
-    assert add(b"y\n", "godwit") == (0, True, "", "godwit")
-    assert add(b"n\n", "godwit", "--rate", "1MiB") == (0, False, "", "godwit")
-    said = here.cli("link", "add", here.bucket["Bucket"], "plain/bucket/folder", check=False).stderr
-    assert b"REMOTE/BUCKET" in said and b"warning" not in said
-    assert b"warning: this ends the link" in here.cli("link", "add", here.bucket["Bucket"], "plain").stderr
+    assert add("--prefix", "public/", "--removals", "--hours", "22-6") == [True, True, True, False]
+    assert add("--rate", "1MiB") == add() == [True] * 4
+    assert add("--prefix", "", "--no-removals", "--hours", "", "--rate", "0") == [False] * 4
 
 
-def test_a_prefix_that_drops_a_filter_is_warned_of(ends):
-    def add(prefix):
-        return here.server.cli("link", "add", here.bucket["Bucket"], "godwit", "--prefix", prefix, text=True).stderr
+def test_link_add_drops_no_destination_and_no_filter(ends):
+    def refusal(*words):
+        done = here.cli("link", "add", here.bucket["Bucket"], *words, check=False)
+        assert done.returncode != 0
+        return done.stderr
 
     here, _ = ends.new_bucket()
-    assert "drops" not in add("a/") + add("b/")
-    assert "drops the link's filter" in add("")
+    here.link("godwit")
+    assert b"REMOTE/BUCKET" in refusal("plain/bucket/folder")
+    assert b"godwit link rm" in refusal("plain")
+    assert b"--no-removals" in refusal("godwit", "--both", "--no-removals")
     config = here.s3.get_bucket_replication(**here.bucket)["ReplicationConfiguration"]
     rule = config["Rules"][0]
     rule.update(Filter={"Tag": {"Key": "shared", "Value": "yes"}}, DeleteMarkerReplication={"Status": "Disabled"})
     here.s3.put_bucket_replication(**here.bucket, ReplicationConfiguration={"Role": config["Role"], "Rules": [
         {k: rule[k] for k in ("Filter", "DeleteMarkerReplication", "Destination", "Status", "Priority")}]})
-    assert "drops the link's filter" in add("a/")
+    assert b"would drop the link's filters" in refusal("godwit", "--rate", "1MiB")
+    here.link("godwit", "--prefix", "a/")

@@ -440,7 +440,7 @@ def test_a_check_does_not_vouch_for_disabled_rules(sides):
 def test_a_two_way_link_stays_so_when_its_limits_change(sides):
     here, there = sides
     here.link("godwit", "--both")
-    for flags in ("--hours", distant_hours()), ("--rate", "1MiB"):
+    for flags in ("--hours", distant_hours()), ("--rate", "1MiB", "--hours", ""):
         here.cli("link", "add", here.bucket, "godwit", *flags)
         assert here.state()["both"] and there.state()["both"]
     assert here.state()["rate"] == 1 << 20

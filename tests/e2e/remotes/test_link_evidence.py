@@ -159,7 +159,7 @@ def test_a_plain_store_need_not_have_a_version_that_was_noncurrent_when_a_rule_f
     here.link("plain", "--prefix", "other/")
     old, _ = here.put("a", b"old"), here.put("a", b"new")
     here.drain()
-    here.link("plain")
+    here.link("plain", "--prefix", "")
     assert (check(here), status_of(here, old), there.keys()) == ({"compared": 1}, None, ["a"])
 
 

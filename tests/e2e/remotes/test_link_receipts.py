@@ -190,12 +190,12 @@ def test_a_receipt_names_the_destination_of_a_link_that_a_restore_has_lost(ends,
     here.put("ann")
     here.link("godwit/first")
     here.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
-    here.link("godwit")
+    here.redirect("godwit")
     restore(here.server, tmp_path / "backup")
     assert erase(here, "ann") == ("unknown", [place_of(there)])
     assert there.keys() == ["ann"]
 
-    here.link("godwit")
+    here.redirect("godwit")
     here.cli("link", "check", name)
     assert there.keys() == []
 
@@ -228,7 +228,7 @@ def test_a_replica_is_known_by_its_id_before_metadata_that_a_client_has_copied(e
     here.put("k")
     here.drain()
     metadata = there.s3.head_object(Bucket="plain-copy", Key="k")["Metadata"]
-    here.link("godwit")
+    here.redirect("godwit")
     copy = here.put("k", b"of ann", Metadata={**metadata, "person": "ann"})
     here.drain()
     here.s3.delete_object(**copy)

@@ -53,7 +53,7 @@ def test_removing_a_two_way_link_removes_both_halves(ends):
 
 def test_leading_a_two_way_link_elsewhere_removes_its_other_half(ends):
     here, there, _ = two_way(ends)
-    here.link("godwit/third")
+    here.redirect("godwit", "third")
     assert rules_of(there) == UNLINKED
 
 
@@ -118,7 +118,7 @@ def test_deletions_are_replicated_no_longer_than_they_are_wanted(ends):
         ask("PUT", changed)
         assert element not in ask("GET")
         ask("PUT", rules)
-    here.link("godwit")
+    here.link("godwit", "--no-removals")
     assert element not in ask("GET")
 
 

@@ -15,6 +15,7 @@ import pytest
 
 from rig.cut_line import CutLine
 from rig.access.users import code
+from rig.server import last_values
 from rig.util import eventually
 from rig.remotes.vault import Vault
 
@@ -43,9 +44,9 @@ class Pair:
 
     def add(self, *more, **how):
         return self.here.cli(
-            "remote", "add", "dr", "--url", f"http://127.0.0.1:{self.line.port}",
-            "--access-key", self.there.credentials[0], "--secret-file",
-            self.secret, *more, **how)
+            "remote", "add", "dr", *last_values([
+                "--url", f"http://127.0.0.1:{self.line.port}", "--access-key", self.there.credentials[0],
+                "--secret-file", self.secret, *more]), **how)
 
     def link(self, *rules):
         self.s3.put_bucket_replication(

@@ -405,6 +405,7 @@ def test_a_destination_without_object_lock_is_named(remote):
     remote.here.s3.create_bucket(**remote.at, ObjectLockEnabledForBucket=True)
     remote.there.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
     assert b"lacks Object Lock" in remote.cli("link", "add", remote.name, remote.name).stderr
+    remote.cli("link", "rm", remote.name)
     assert b"Object Lock" not in remote.cli("link", "add", remote.name, remote.name + "/locked").stderr
 
 

@@ -254,7 +254,7 @@ def test_a_link_keeps_its_hours_and_its_rate_and_resumes_uploads(make_server, tm
 
     b.line.cut_after = 100_000
     began = time.monotonic()
-    a.server.cli(*add, "--rate", "128KiB")
+    a.server.cli(*add, "--rate", "128KiB", "--hours", "")
     eventually(lambda: b.line.cuts > 0, timeout=120)
     b.line.cut_after = None
     eventually(lambda: a.link()["owed"] == 0, timeout=120)

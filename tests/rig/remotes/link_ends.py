@@ -5,6 +5,7 @@ import glob
 import itertools
 import json
 import os
+import re
 import shutil
 
 from rig.cut_line import CutLine
@@ -51,6 +52,15 @@ class End:
 
     def link(self, remote, *flags):
         self.cli("link", "add", self.bucket["Bucket"], remote, *flags)
+        self.drain()
+
+    def redirect(self, remote, target=None):
+        """Leads the link elsewhere, and one way only. `link add` refuses that, but S3 allows it."""
+        raw, name = self.server.raw(), self.bucket["Bucket"]
+        rules = raw.request("GET", name, query={"replication": ""}).body.decode()
+        rules = re.sub(r"<Godwit>.*</Godwit>", "", re.sub(r"arn:aws:s3:[^<]*", f"arn:aws:s3:{remote}::{target or name}", rules))
+        reply = raw.request("PUT", name, body=rules.encode(), query={"replication": ""})
+        assert reply.status == 200, reply.body
         self.drain()
 
     def state(self):

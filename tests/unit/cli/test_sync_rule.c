@@ -1,6 +1,7 @@
 /* test_sync_rule.c: what sync takes for unchanged.
  *
- * Goal: only evidence of identity spares a comparison, whatever the clocks show.
+ * Goal: only evidence of identity spares a comparison, whatever the clocks
+ * show.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -32,7 +33,8 @@ static void age_is_no_evidence_but_a_record_is(void **state)
         struct sync_rule r = {.direction = i == 0 ? COPY_UP : COPY_ACROSS};
         const struct sync_entry *from = &sources[r.direction];
 
-        assert_int_equal(sync_rule_judge(&r, from, &newer, false), SYNC_COMPARE);
+        assert_int_equal(sync_rule_judge(&r, from, &newer, false),
+                         SYNC_COMPARE);
         assert_int_equal(sync_rule_judge(&r, from, &newer, true), SYNC_SAME);
         r.checksum = true;
         assert_int_equal(sync_rule_judge(&r, from, &newer, true), SYNC_COMPARE);
