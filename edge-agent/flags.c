@@ -24,7 +24,8 @@ static int read_settings(struct agent_config *c, const char *path,
     if (code != 0) {
         return code;
     }
-    return config_text(agent_table, c, CONFIG_REPEAT_WARNS, path, (char *)text.data, err);
+    return config_text(agent_table, c, CONFIG_REPEAT_WARNS, path,
+                       (char *)text.data, err);
 }
 
 /* Flags win over the file that one of them names, so they are read twice. */
@@ -37,7 +38,8 @@ int flags_read(struct agent_config *c, int argc, char **argv, int *rest,
 
     config_init(agent_table, &first);
     config_init(agent_table, c);
-    code = config_args_with(agent_table, &first, CONFIG_REPEAT_PASSES, argc, copy, rest, err);
+    code = config_args_with(agent_table, &first, CONFIG_REPEAT_PASSES, argc,
+                            copy, rest, err);
     free(copy);
     if (code == 0 && first.config != NULL && *first.config != '\0') {
         code = read_settings(c, first.config, err);
@@ -49,7 +51,8 @@ int flags_read(struct agent_config *c, int argc, char **argv, int *rest,
                            c->recipient.items[i]);
     }
     config_free(agent_table, &first);
-    return code == 0 ? config_args_with(agent_table, c, CONFIG_REPEAT_WARNS, argc, argv, rest, err)
+    return code == 0 ? config_args_with(agent_table, c, CONFIG_REPEAT_WARNS,
+                                        argc, argv, rest, err)
                      : code;
 }
 

@@ -344,8 +344,8 @@ static const struct config_row *flag_row(const struct config_row *table,
 
 /* One flag, @arg; @next (or NULL) stands after it. *@used_next is set when it
  * was the flag's value. */
-static int set_flag(struct source *s, const char *arg, const char *next, bool *used_next,
-                    struct err *err)
+static int set_flag(struct source *s, const char *arg, const char *next,
+                    bool *used_next, struct err *err)
 {
     const char *equals = strchr(arg, '=');
     size_t shown_len = equals != NULL ? (size_t)(equals - arg) : strlen(arg);
@@ -523,7 +523,8 @@ int config_file(const struct config_row *table, void *config, const char *path,
     if (rc != 0) {
         return rc;
     }
-    return config_text(table, config, CONFIG_REPEAT_FAILS, path, (char *)text.data, err);
+    return config_text(table, config, CONFIG_REPEAT_FAILS, path,
+                       (char *)text.data, err);
 }
 
 static bool is_number(const struct config_row *row)

@@ -94,7 +94,8 @@ int config_file(const struct config_row *table, void *config, const char *path,
                 struct err *err);
 /* The same for @text, which was read from @path. It overwrites the text. */
 int config_text(const struct config_row *table, void *config,
-                enum config_repeats repeats, const char *path, char *text, struct err *err);
+                enum config_repeats repeats, const char *path, char *text,
+                struct err *err);
 
 /* These functions append a description of the settings to @out: config_help as
  * text for --help, and config_man as roff for a man page. */

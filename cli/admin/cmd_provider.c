@@ -33,17 +33,18 @@ static const struct config_row table[] = {
     CLI_TEXT("oidc", oidc, "URL",
              "add, set: the issuer of an OpenID Connect provider, or the URL "
              "of its discovery document."),
-    CLI_NAMES("client-id", clients, "LIST",
-             "add, set: the accepted audiences (aud) of the provider's tokens, "
-             "separated by commas. The console uses the first."),
+    CLI_NAMES(
+        "client-id", clients, "LIST",
+        "add, set: the accepted audiences (aud) of the provider's tokens, "
+        "separated by commas. The console uses the first."),
     CLI_TEXT("client-secret-file", secret_file, "FILE",
              "add, set: file with the client secret that the console uses."),
     CLI_TEXT("jwks", jwks, "FILE|URL",
              "add, set: the issuer's signing keys (JWKS), if OpenID Connect "
              "discovery cannot find them."),
     CLI_NAMES("hosts", hosts, "LIST",
-             "add, set: other hosts than the issuer's on which the provider "
-             "has its keys or its token endpoint, separated by commas."),
+              "add, set: other hosts than the issuer's on which the provider "
+              "has its keys or its token endpoint, separated by commas."),
     CLI_TEXT("policy-claim", policy_claim, "CLAIM",
              "add, set: also grant the policies whose names are listed in this "
              "claim of the token."),

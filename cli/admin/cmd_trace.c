@@ -30,8 +30,9 @@ static const struct config_row table[] = {
     CLI_TEXT("bucket", bucket, "NAME", "Only requests to this bucket."),
     CLI_TEXT("user", user, "NAME",
              "Only requests of this user, named as the trace shows it."),
-    CLI_NAMES("status", status, "LIST",
-             "Only requests with one of these HTTP statuses, such as 403,5xx."),
+    CLI_NAMES(
+        "status", status, "LIST",
+        "Only requests with one of these HTTP statuses, such as 403,5xx."),
     CLI_ROW(struct options, "slower-than", DURATION, least_ms, NULL, 0,
             86400000, "TIME",
             "Only requests that took at least this long, such as 250ms."),

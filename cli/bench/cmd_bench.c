@@ -78,9 +78,10 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "pid", UINT, pid, "0", 0, 4194304, "PID",
             "Report the resource use of the process with this id. Use it for "
             "servers other than Godwit."),
-    CLI_NAMES("servers", servers, "URL,...",
-             "Report the total resource use of these servers. Default: the one "
-             "at --endpoint."),
+    CLI_NAMES(
+        "servers", servers, "URL,...",
+        "Report the total resource use of these servers. Default: the one "
+        "at --endpoint."),
     CLI_FLAG(
         "reuse", reuse,
         "Read the objects of an earlier run with the same options, instead "

@@ -262,7 +262,8 @@ static int read_identities(struct options *o, struct err *err)
         return rc;
     }
     if (o->raw) {
-        return err_set(err, ERR_BAD_INPUT, "--raw and --identity exclude each other");
+        return err_set(err, ERR_BAD_INPUT,
+                       "--raw and --identity exclude each other");
     }
     if (o->offset > 0 || o->length > 0) {
         return err_set(err, ERR_BAD_INPUT,

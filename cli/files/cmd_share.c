@@ -136,7 +136,10 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (!o->upload) {
         rc = check_readable(o, &t, err);
     } else if (text_ends(t.key, "/")) {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: names a folder, but a link takes one object; add its name", argv[rest]);
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "%s: names a folder, but a link takes one object; add its name",
+            argv[rest]);
     }
     if (rc == 0) {
         rc = share(o, &t, err);

@@ -27,8 +27,9 @@ static const struct config_row table[] = {
              "Afterwards, delete what TARGET has and SOURCE does not."),
     CLI_FLAG("allow-empty", allow_empty,
              "Accept an empty SOURCE, although --delete then empties TARGET."),
-    CLI_FLAG("checksum", checksum,
-             "Compare checksums even of what has not changed since the last run."),
+    CLI_FLAG(
+        "checksum", checksum,
+        "Compare checksums even of what has not changed since the last run."),
     CLI_FLAG("size-only", size_only,
              "Take everything of the same size as unchanged."),
     COPY_COMMAND_ROWS,
@@ -42,7 +43,7 @@ struct sync {
     struct sync_side source, target;
     bool *changed; /* for each entry of the source */
     struct sync_record *record; /* NULL for a download */
-    uint64_t listed_ms; /* just before the listings */
+    uint64_t listed_ms;         /* just before the listings */
     uint64_t unchanged;
     _Atomic uint64_t listed;
 };
@@ -78,7 +79,8 @@ static void record_upload(void *record, const struct copy_pair *i)
 {
     const char *etag = i->copy_etag;
 
-    if (etag != nullptr && etag[strspn(etag, "\"")] != '\0' && !i->is_replaced) {
+    if (etag != nullptr && etag[strspn(etag, "\"")] != '\0' &&
+        !i->is_replaced) {
         sync_record_note(record, i->number,
                          &(struct sync_entry){.etag = i->copy_etag});
     }
@@ -191,7 +193,9 @@ static void compare(void *arg, size_t index)
 static void add_copy(const struct sync *s, const struct sync_entry *e)
 {
     struct copy *c = s->c;
-    struct copy_pair i = {.size = e->file.size, .time_ms = e->time_ms, .number = (size_t)(e - s->source.entries)};
+    struct copy_pair i = {.size = e->file.size,
+                          .time_ms = e->time_ms,
+                          .number = (size_t)(e - s->source.entries)};
     char *to = mem_printf("%s%s", s->target.root, e->name);
     struct err err = {{0}};
     int rc = objects_stored_key(c->direction == COPY_UP ? c->o->names : NULL,
@@ -680,7 +684,8 @@ const struct cli_command cli_sync = {
     "Copy what is new or changed from a folder to a prefix, from a prefix to a "
     "folder, or between prefixes, as godwit cp -r would copy it.\n\n"
     "What differs in size is copied. For files of the same size, checksums "
-    "decide, unless neither side has changed since the last run (docs/reference/SYNC.md).\n\n"
+    "decide, unless neither side has changed since the last run "
+    "(docs/reference/SYNC.md).\n\n"
     "--delete deletes nothing if anything could not be listed or copied, or if "
     "SOURCE is empty. It never deletes what a filter excludes.",
     table,

@@ -70,8 +70,8 @@ struct upload_options copy_upload_options(const struct copy *c,
         .progress = c->progress};
 }
 
-static int copy_up(const struct copy *c, struct copy_pair *i,
-                   unsigned parallel, struct err *err)
+static int copy_up(const struct copy *c, struct copy_pair *i, unsigned parallel,
+                   struct err *err)
 {
     struct upload_options o = copy_upload_options(c, parallel);
 

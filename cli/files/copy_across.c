@@ -138,8 +138,8 @@ static int try_across(const struct copy *c, struct copy_pair *i,
 
     o.etag = c->copied != nullptr ? &i->copy_etag : nullptr;
     rc = copy_between_stores(c)
-                 ? transfer_object(&o, &from, c->to.bucket, i->to, err)
-                 : copy_within(c, i, parallel, asked, err);
+             ? transfer_object(&o, &from, c->to.bucket, i->to, err)
+             : copy_within(c, i, parallel, asked, err);
     i->sent.encryption = asked != NULL && *asked;
     return rc;
 }

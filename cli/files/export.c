@@ -282,7 +282,8 @@ static int make_folder(const char *folder, struct err *err)
     if (d == NULL) {
         return rc != 0 ? rc : err_errno(err, "%s", folder);
     }
-    for (const struct dirent *e; rc == 0 && (errno = 0, e = readdir(d)) != NULL;) {
+    for (const struct dirent *e;
+         rc == 0 && (errno = 0, e = readdir(d)) != NULL;) {
         if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0) {
             rc =
                 err_set(err, ERR_EXISTS, "%s: the folder is not empty", folder);

@@ -63,9 +63,12 @@ static struct known examine(const struct copy_place *place,
         return k;
     }
     if (strcmp(info.etag, e->etag) == 0) {
-        k.etag_is_md5 = strspn(e->etag + (e->etag[0] == '"'), "0123456789abcdef") == MD5_DIGITS && !text_starts(
-            http_response_text(&info.response, "x-amz-server-side-encryption"),
-            "aws:kms");
+        k.etag_is_md5 =
+            strspn(e->etag + (e->etag[0] == '"'), "0123456789abcdef") ==
+                MD5_DIGITS &&
+            !text_starts(http_response_text(&info.response,
+                                            "x-amz-server-side-encryption"),
+                         "aws:kms");
         take_checksum(&k, &info.response);
     } else {
         k.is_replaced = info.etag[0] != '\0' && e->etag[0] != '\0';
@@ -203,8 +206,9 @@ bool sync_bytes_file_equals(const char *path, const struct copy_place *place,
         struct known k = examine(place, object);
         bool is_opaque = k.sum[0] == '\0' && !k.etag_is_md5;
 
-        same = (!is_opaque || (may_download && !k.is_replaced && learn_sum(&k))) &&
-               file_fits(fd, &k) && read(fd, &more, 1) == 0;
+        same =
+            (!is_opaque || (may_download && !k.is_replaced && learn_sum(&k))) &&
+            file_fits(fd, &k) && read(fd, &more, 1) == 0;
     }
     close(fd);
     return same;

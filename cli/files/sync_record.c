@@ -76,7 +76,8 @@ struct sync_record *sync_record_open(const struct sync_side *source,
         put_place(&places, source);
         put_place(&places, target);
         hash(places.data, places.len, sum, sizeof sum);
-        r->path = mem_printf("%s/%s", r->folder, text_hex(sum, sizeof sum, hex));
+        r->path =
+            mem_printf("%s/%s", r->folder, text_hex(sum, sizeof sum, hex));
         (void)fs_read(r->path, RECORD_BYTES_MAX, &r->stored, nullptr);
     }
     return r;

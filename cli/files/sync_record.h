@@ -3,9 +3,9 @@
  * The record spares the next run the reading of an unchanged tree. Each pair of
  * a source and a target has a file in godwit/sync, in the user's state folder.
  * It is a sorted array of proofs of 24 bytes: 8 of the SHA-256 of a name, and
- * 16 of the SHA-256 of what identifies the bytes on both sides. For a file, that
- * is its inode, size, mtime and ctime. For an object, it is the size and the
- * ETag, or the time if it has no ETag.
+ * 16 of the SHA-256 of what identifies the bytes on both sides. For a file,
+ * that is its inode, size, mtime and ctime. For an object, it is the size and
+ * the ETag, or the time if it has no ETag.
  *
  * A proof stays true for ever, and a damaged one fits nothing. So a record that
  * is stale, lost or not written only costs a comparison.

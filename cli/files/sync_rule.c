@@ -32,7 +32,7 @@ static bool is_stamped(const struct sync_rule *r, const struct folder_file *f,
 enum sync_verdict sync_rule_judge(const struct sync_rule *r,
                                   const struct sync_entry *source,
                                   const struct sync_entry *target,
- bool is_recorded)
+                                  bool is_recorded)
 {
     bool same;
 
@@ -47,11 +47,13 @@ enum sync_verdict sync_rule_judge(const struct sync_rule *r,
     }
     if (r->direction == COPY_ACROSS) {
         same = (is_recorded && !r->checksum) ||
-               (source->etag[0] != '\0' && strcmp(source->etag, target->etag) == 0);
+               (source->etag[0] != '\0' &&
+                strcmp(source->etag, target->etag) == 0);
     } else if (r->direction == COPY_DOWN) {
         same = !r->checksum && is_stamped(r, &target->file, source);
     } else {
-        same = !r->checksum && (is_recorded || is_stamped(r, &source->file, target));
+        same = !r->checksum &&
+               (is_recorded || is_stamped(r, &source->file, target));
     }
     return same || r->size_only ? SYNC_SAME : SYNC_COMPARE;
 }

@@ -46,11 +46,11 @@ static const struct config_row table[] = {
         "other store must run Godwit, and must have this store as a remote."),
     CLI_ROW(struct options, "rate", SIZE, rate, NULL, 0, INT64_MAX, "SIZE",
             "add: send at most this many bytes a second, such as 10MiB; "
-"0 means no limit."),
+            "0 means no limit."),
     CLI_TEXT(
         "hours", hours, "FROM-TO",
         "add: start transfers only between these hours (UTC), such as 22-6; "
-"'' means always."),
+        "'' means always."),
     CLI_FLAG("force", force,
              "check: also send what the check would withhold. This can undo "
              "deletions at the remote, but no erasure at a Godwit."),
@@ -407,7 +407,8 @@ static int add_link(const struct options *o, struct s3_client *client,
     char *remote;
     int rc;
 
-    if (o->hours != NULL && o->hours[0] != '\0' && !s3_link_hours_parse(o->hours, &plan.options)) {
+    if (o->hours != NULL && o->hours[0] != '\0' &&
+        !s3_link_hours_parse(o->hours, &plan.options)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--hours: must be two different hours, such as 22-6");
     }

@@ -44,9 +44,9 @@ static const struct config_row table[] = {
     CLI_FLAG("system-ca", system_ca,
              "add, trust: drop the remote's CA, and trust the system's CAs."),
     CLI_NAMES("users", users, "LIST",
-             "add: the accounts and users (ACCOUNT/NAME, or /NAME in root's "
-             "account) who may replicate to this remote, separated by commas, "
-             "or *. Administrators always may."),
+              "add: the accounts and users (ACCOUNT/NAME, or /NAME in root's "
+              "account) who may replicate to this remote, separated by commas, "
+              "or *. Administrators always may."),
     CLI_ROW(
         struct options, "accept", NAMES, accept, "", 0, 0, "LIST",
         "add: the object properties that replicas are allowed to lose. Stores "

@@ -96,8 +96,8 @@ static int check_json(bool json, const char *to, struct err *err)
                : 0;
 }
 
-/* A person is asked before a sealed file is replaced that @output does not name.
- * Sets *@unasked if nobody has named @to or agreed to it. */
+/* A person is asked before a sealed file is replaced that @output does not
+ * name. Sets *@unasked if nobody has named @to or agreed to it. */
 static int check_output(bool json, const char *output, const char *to,
                         bool *unasked, struct err *err)
 {
@@ -242,7 +242,8 @@ static int begin(struct sealing *s, const struct seal_options *o,
     if (rc != 0) {
         return rc;
     }
-    if (o->age && cli_is_given("algorithm") && algorithm != PRIM_CHACHA20_POLY1305) {
+    if (o->age && cli_is_given("algorithm") &&
+        algorithm != PRIM_CHACHA20_POLY1305) {
         return err_set(err, ERR_BAD_INPUT,
                        "--algorithm: an age file always has chacha20-poly1305");
     }
@@ -463,8 +464,7 @@ static int check_replaced(const struct open_options *o, struct whole_file *out,
 
 static int open_file(const struct open_options *o,
                      const struct unseal_identities *identities,
-                     const char *path, const char *to,
-                     struct err *err)
+                     const char *path, const char *to, struct err *err)
 {
     struct whole_file out;
     struct unseal *u;

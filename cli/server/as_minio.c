@@ -278,7 +278,8 @@ static unsigned take_authorities(const char *certs)
     if (dir == NULL && access(folder, F_OK) == 0) {
         IGNORE("the folder %s, which cannot be read", folder);
     }
-    for (struct dirent *e; dir != NULL && (errno = 0, e = readdir(dir)) != NULL;) {
+    for (struct dirent *e;
+         dir != NULL && (errno = 0, e = readdir(dir)) != NULL;) {
         char *path = mem_printf("%s/%s", folder, e->d_name);
         struct err err = {{0}};
         struct stat st;
@@ -397,7 +398,8 @@ static int take_arguments(int argc, char **argv, struct err *err)
             argv[i]);
         argv[i] = s.given.items[i];
     }
-    rc = config_args_with(flags, &s, CONFIG_REPEAT_WARNS, argc, argv, &rest, err);
+    rc = config_args_with(flags, &s, CONFIG_REPEAT_WARNS, argc, argv, &rest,
+                          err);
     if (rc == 0 && rest == 2) {
         rc = take_listed_volumes(err);
     }
@@ -451,8 +453,9 @@ static int judge_others(struct err *err)
 /* Returns the row that @word sets, if that takes only one value. */
 static const struct config_row *single_option(const char *word)
 {
-    const struct config_row *row =
-        text_starts(word, "--") ? syntax_option(&cli_server, word + 2) : nullptr;
+    const struct config_row *row = text_starts(word, "--")
+                                       ? syntax_option(&cli_server, word + 2)
+                                       : nullptr;
 
     return row != nullptr && row->type != CONFIG_LIST ? row : nullptr;
 }

@@ -112,8 +112,8 @@ static void append(struct unseal_identities *all,
 }
 
 /* Adds the identities in @path if @all then has at most @max. */
-static int add_identities(const char *path,
-                          struct unseal_identities *all, struct err *err)
+static int add_identities(const char *path, struct unseal_identities *all,
+                          struct err *err)
 {
     struct unseal_identities more = {NULL, 0};
     int rc = unseal_read_identities(path, &more, err);

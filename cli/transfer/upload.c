@@ -228,7 +228,8 @@ static bool has_changed(int fd, const struct stat *before)
 {
     struct stat now;
 
-    return fstat(fd, &now) != 0 || now.st_size != before->st_size || mtime_ns(&now) != mtime_ns(before);
+    return fstat(fd, &now) != 0 || now.st_size != before->st_size ||
+           mtime_ns(&now) != mtime_ns(before);
 }
 
 /* Send what is missing and complete. */

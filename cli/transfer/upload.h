@@ -40,7 +40,8 @@ struct upload_options {
     /* Unless NULL, it is set if no_clobber had to rely on that regardless. */
     _Atomic bool *wrote_blindly;
     struct progress *progress;
-    char **etag; /* unless NULL, gets that of the object, which the caller frees */
+    char **
+        etag; /* unless NULL, gets that of the object, which the caller frees */
 };
 
 /* Sends the file @path, and fails if that changes meanwhile. */
