@@ -849,7 +849,7 @@ paths:
                 secret: {type: string, minLength: 16, maxLength: 256, description: "It signs the messages. Without it, an existing target keeps its own"}
                 password: {type: string, description: "For a broker. If omitted, it is kept while scheme, user and hosts stay the same; an empty one removes it"}
                 users: {type: string, description: "Who may send events to it (docs/reference/ACCESS.md), separated by commas, or *. If omitted, an existing target keeps its users"}
-                room: {type: [integer, "null"], minimum: 1, maximum: 10000000, default: 100000, description: "The size of its queue"}
+                room: {type: [integer, "null"], minimum: 1, maximum: 10000000, description: "The size of its queue. If omitted, an existing target keeps its size, and a new one gets 100000"}
       responses:
         "200":
           description: secret is that which a new target got, and is told once; else it is empty

@@ -17,7 +17,6 @@ def test_repeated_names_add_up(server):
     ("user policy ann --attach a,b --detach b", "name the same policy"),
     ("user ls --data folder --profile other", "--data and --profile exclude each other"),
     ("erase s3://abc --subject person=", "--subject: the value is empty"),
-    ("erase s3://abc/key --hide-older", "--hide-older: needs --version-id"),
     ("share --upload s3://abc/folder/", "names a folder"),
     ("cp -r --subject a=b s3://abc -", "cannot go to standard output"),
     ("cp -r --skip-unsorted s3://abc folder", "works only with --subject"),

@@ -210,7 +210,9 @@ def test_an_outdated_upload_is_not_resumed_and_does_not_use_up_the_quota(t, s3, 
     time_ns = 1 if change == "time" else (t.dir / "f").stat().st_mtime_ns
     os.truncate(t.dir / "f", 6 * MIB - (change == "size"))
     os.utime(t.dir / "f", ns=(time_ns, time_ns))
-    more, asked = ["--part-size", "5.5MiB"] if change == "part size" else [], []
-    t.server.cli(*copy, proxy(lambda *request: asked.append(request)), *more, env=state)
+    asked = []
+    if change == "part size":
+        copy = "cp", "-r", *IN_PARTS[:-1], "5.5MiB", "--parallel", "1", str(t.dir), t.url, "--endpoint"
+    t.server.cli(*copy, proxy(lambda *request: asked.append(request)), env=state)
     assert [method for method, target in asked if old["UploadId"] in target] == ["DELETE"]
     assert t.keys() == ["f"] and "Uploads" not in s3.list_multipart_uploads(Bucket=t.bucket)

@@ -9,9 +9,8 @@ import subprocess
 import pytest
 
 from rig import libraries
-from rig.sanitizers import preload
 from rig.server import GODWIT, environment, run_godwit
-from rig.util import MIB
+from rig.util import MIB, preload
 
 
 @pytest.fixture(scope="module")
