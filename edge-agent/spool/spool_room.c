@@ -5,8 +5,14 @@
  * nor, while it holds no more than that, shed its objects.
  *
  * Room comes in whole segments, and one important object keeps its segment in
- * use. So the shedding is rehearsed first: to see whether it frees a segment at
- * all, and which objects must move out of that segment beforehand.
+ * use. So the shedding is rehearsed first, until a segment would be free. Only
+ * the objects in that segment are then shed, because the others free nothing.
+ * The same rehearsal tells which objects must move out of it beforehand.
+ *
+ * All classes share the segments. Segments for each class would cost a flush
+ * for each class in a round, and a small spool has fewer segments than classes.
+ * Objects would have to move all the same, because every start, refusal and
+ * gathered reading leaves a segment partly empty.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +38,7 @@
 #define HALVE_BELOW (16 * SPOOL_SEGMENT)
 #define PACK_MORE_MAX 4 /* each further segment means reading all again */
 /* In segments. A move cannot foresee what the newest segment will hold. */
-#define IN_VAIN_MAX 2
+#define PASSED_MAX 2
 #define MOVE_OBJECT_MAX (SPOOL_SEGMENT / 2)
 /* Segments from a movable object's part to its end. */
 #define MOVE_SPREAD_MAX 8
@@ -114,17 +120,21 @@ static const struct index_entry *find_expired(struct spool *s)
 /* The order in which objects are shed for one of @class_id, or of ANY_CLASS. */
 struct order {
     uint8_t class_id;
-    /* Not yet shed; or NULL, as it always is for references. */
+    /* The next of each class, or NULL, as it always is for references. Refused
+     * objects go before all that may still be delivered. */
+    const struct index_entry *refused[SPOOL_INDEX_CLASSES];
     const struct index_entry *oldest[SPOOL_INDEX_CLASSES];
     uint64_t bytes[SPOOL_CLASSES]; /* not yet shed */
-    uint32_t step[SPOOL_CLASSES]; /* of a rehearsal's walks through the index */
-    unsigned purges;              /* that a rehearsal has considered */
+    /* Of a rehearsal's walks through the index, for oldest and for refused. */
+    uint32_t step[2][SPOOL_CLASSES];
+    unsigned purges; /* that a rehearsal has considered */
 };
 
 static void order_init(struct spool *s, uint8_t class_id, struct order *o)
 {
     *o = (struct order){.class_id = class_id};
     for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
+        o->refused[c] = spool_refused_oldest(s, c);
         o->oldest[c] = spool_index_oldest(s->index, c);
         o->bytes[c] = spool_index_class_bytes(s->index, c);
     }
@@ -168,35 +178,50 @@ static const struct index_entry *choose(const struct spool *s,
 static const struct index_entry *order_first(const struct spool *s,
                                              const struct order *o)
 {
-    return choose(s, o, o->oldest);
+    const struct index_entry *e = choose(s, o, o->refused);
+
+    return e != nullptr ? e : choose(s, o, o->oldest);
 }
 
-/* Refused objects go before all that may still be delivered. */
-static const struct index_entry *find_victim(struct spool *s,
-                                             const struct order *o)
+/* Returns true if the rehearsal has not shed @e. */
+static bool survives(const struct order *o, const struct index_entry *e)
 {
-    const struct index_entry *refused[SPOOL_CLASSES], *e;
+    const struct index_entry *next =
+        e->refusal != 0 ? o->refused[e->class_id] : o->oldest[e->class_id];
 
-    for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
-        refused[c] = spool_refused_oldest(s, c);
-    }
-    e = choose(s, o, refused);
-    return e != NULL ? e : order_first(s, o);
+    return next != nullptr && e->id >= next->id;
 }
 
-/* Rehearses shedding @e, the first of the order, on a copy of the slots. */
+/* Returns the object of its class after @e that is @refused, or that is not. */
+static const struct index_entry *next_of_class(struct spool *s, struct order *o,
+                                               const struct index_entry *e,
+                                               bool refused)
+{
+    const struct index_entry *next;
+
+    do {
+        next = spool_index_walk(s->index, &o->step[refused][e->class_id]);
+    } while (next != nullptr &&
+             (next->class_id != e->class_id || next->id <= e->id ||
+              (next->refusal != 0) != refused));
+    return next;
+}
+
+/* Rehearses shedding @e, the next of its class, on a copy of the slots. */
 static void rehearse(struct spool *s, struct order *o,
                      const struct index_entry *e, struct spool_slot *slots)
 {
     uint8_t c = e->class_id;
-    const struct index_entry *next;
 
+    CHECK(survives(o, e)); /* or its records would be released twice */
     spool_release_object(s, e, slots);
     o->bytes[c] -= e->stored_size;
-    do {
-        next = spool_index_walk(s->index, &o->step[c]);
-    } while (next != NULL && (next->class_id != c || next->id <= e->id));
-    o->oldest[c] = next;
+    if (e == o->refused[c]) {
+        o->refused[c] = next_of_class(s, o, e, true);
+    }
+    if (e == o->oldest[c]) {
+        o->oldest[c] = next_of_class(s, o, e, false);
+    }
 }
 
 static void shed(struct spool *s, const struct index_entry *e, bool expired)
@@ -225,7 +250,7 @@ bool spool_shed_one(struct spool *s, uint8_t class_id)
 
     if (e == NULL && !s->unsized) {
         order_init(s, class_id, &order);
-        e = find_victim(s, &order);
+        e = order_first(s, &order);
     }
     if (e == NULL) {
         return false;
@@ -272,9 +297,9 @@ static uint64_t shed_limit(const struct spool *s)
     return s->segment / 4 * 3;
 }
 
-/* Returns the bytes that a rehearsal has shed from segments which stay in use,
- * but which a move could have freed. */
-static uint64_t shed_in_vain(const struct spool *s,
+/* Returns the bytes that a rehearsal has passed over in segments which stay in
+ * use, but which a move could have freed. */
+static uint64_t passed_over(const struct spool *s,
                              const struct spool_slot *slots)
 {
     uint64_t bytes = 0;
@@ -290,10 +315,8 @@ static uint64_t shed_in_vain(const struct spool *s,
 
 /* What it takes to free a segment by shedding objects in their order. */
 struct cost {
-    uint32_t slot;    /* that becomes free; SPOOL_NONE if none does */
-    size_t count;     /* of the objects */
-    uint8_t priority; /* of the last one */
-    bool unprepared;  /* a move would spare many of them */
+    uint32_t slot;   /* that becomes free; SPOOL_NONE if none does */
+    bool unprepared; /* after a move, less important objects would free one */
 };
 
 static struct cost cost_of_segment(struct spool *s, uint8_t class_id)
@@ -313,13 +336,11 @@ static struct cost cost_of_segment(struct spool *s, uint8_t class_id)
         if (slot != SPOOL_NONE && slots[slot].live == 0) {
             cost.slot = slot;
         }
-        cost.count++;
-        cost.priority = s->rules.priority[e->class_id];
         last = e->stored_size;
     }
     /* The last object may be a large one, which can only go as a whole. */
     cost.unprepared =
-        shed_in_vain(s, slots) > (uint64_t)IN_VAIN_MAX * s->segment + last;
+        passed_over(s, slots) > (uint64_t)PASSED_MAX * s->segment + last;
     free(slots);
     return cost;
 }
@@ -350,36 +371,6 @@ static void shed_slot(struct spool *s, uint8_t class_id, uint32_t slot)
     free(slots);
 }
 
-/* Objects go in their order, but only IN_VAIN_MAX segments' worth of them. The
- * others stay unless they are in the segment, because dropping them would save
- * none of its objects. But no object goes while a less important one stays. */
-static void pay(struct spool *s, uint8_t class_id, const struct cost *cost)
-{
-    uint64_t bytes = 0;
-    bool refused = false;
-
-    for (size_t i = 0; i < cost->count; i++) {
-        const struct index_entry *e;
-        struct order order;
-
-        order_init(s, class_id, &order);
-        e = find_victim(s, &order);
-        /* The rehearsal knows nothing of refusals, so it must be repeated. */
-        if (e == NULL || (refused && e->refusal == 0)) {
-            return;
-        }
-        refused = e->refusal != 0;
-        if (!refused && bytes > (uint64_t)IN_VAIN_MAX * s->segment &&
-            (s->rules.when_full != SPOOL_LOWEST ||
-             s->rules.priority[e->class_id] == cost->priority)) {
-            shed_slot(s, class_id, cost->slot);
-            return;
-        }
-        bytes += SPOOL_RECORD + (uint64_t)e->stored_size;
-        shed(s, e, false);
-    }
-}
-
 enum spool_shed spool_shed_segment(struct spool *s, uint8_t class_id,
                                    bool can_move)
 {
@@ -399,7 +390,7 @@ enum spool_shed spool_shed_segment(struct spool *s, uint8_t class_id,
             s->hopeless |= 1u << class_id;
             return waits ? SHED_MOVE_FIRST : SHED_NONE;
         }
-        pay(s, class_id, &cost);
+        shed_slot(s, class_id, cost.slot);
     }
     s->shed_slots += used - spool_slots_used(s);
     return SHED_SOME;
@@ -488,11 +479,9 @@ static bool add_survivors(struct spool *s, const struct order *o, uint32_t slot,
 
     while ((found < live || kept < m->count) &&
            (e = spool_index_walk(s->index, &step)) != NULL) {
-        const struct index_entry *oldest = o->oldest[e->class_id];
         bool listed = kept < m->count && m->ids[kept] == e->id;
-        uint32_t records = found < live && oldest != NULL && e->id >= oldest->id
-                               ? records_in(s, e, slot)
-                               : 0;
+        uint32_t records =
+            found < live && survives(o, e) ? records_in(s, e, slot) : 0;
         if (listed || records > 0) {
             all.ids[all.count++] = e->id;
         }
@@ -572,9 +561,7 @@ static bool is_purged(struct spool *s, struct order *o,
     }
     o->purges++;
     while ((other = spool_index_walk(s->index, &step)) != NULL) {
-        const struct index_entry *oldest = o->oldest[other->class_id];
-        if (other->slot == e->slot && oldest != NULL &&
-            other->id >= oldest->id &&
+        if (other->slot == e->slot && survives(o, other) &&
             priority[other->class_id] <= priority[e->class_id]) {
             return false;
         }

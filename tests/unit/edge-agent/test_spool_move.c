@@ -148,16 +148,12 @@ static void nothing_is_shed_in_vain(void **state)
 
 #define LARGE 60000 /* 17 fill a segment */
 
-/* Puts an object, which must be accepted. Returns how many it has cost. Class 9
- * may lose one only when class 1 has none left. */
+/* Puts an object, which must be accepted. Returns how many it has cost. */
 static unsigned cost_of_put(struct world *w, uint8_t class_id)
 {
-    uint64_t high = status_of(w).class_objects[9] + (class_id == 9);
     unsigned before = w->sheds;
 
     assert_int_equal(put_reading(w, class_id, LARGE, true), 0);
-    assert_true(status_of(w).class_objects[9] == high ||
-                status_of(w).class_objects[1] == 0);
     return w->sheds - before;
 }
 
@@ -244,7 +240,7 @@ static void an_unprepared_spool_borrows_one_segment(void **state)
 }
 
 /* It is above a lowered bound, or its disk is full. */
-static void a_spool_that_cannot_borrow_keeps_the_order(void **state)
+static void a_spool_that_cannot_borrow_loses_one_whole_segment(void **state)
 {
     (void)state;
     for (unsigned segments = 4; segments <= 8; segments += 4) {
@@ -252,7 +248,7 @@ static void a_spool_that_cannot_borrow_keeps_the_order(void **state)
 
         w->sim->size_max = segments == 8 ? 1 : 0;
         for (int n = 0; n < 40; n++) {
-            (void)cost_of_put(w, 9);
+            assert_in_range(cost_of_put(w, 9), 0, 17);
         }
         assert_int_equal(status_of(w).class_objects[9], 28 - 4 + 40);
         assert_int_equal(status_of(w).segments, 8);
@@ -313,6 +309,23 @@ static void a_reserve_keeps_a_lower_class_between_clips(void **state)
         }
         /* By then, the readings have filled their 2 MiB. */
         assert_true(n < 15 || status_of(w).class_objects[1] >= 500);
+    }
+    assert_true(w->sheds > 0);
+    world_free(w);
+}
+
+static void a_clip_costs_only_the_readings_beside_another(void **)
+{
+    struct world *w = world_new(1, SPOOL_LOWEST, 8);
+
+    world_open(w);
+    for (unsigned n = 0; n < 40; n++) {
+        for (int i = 0; i < 10; i++) {
+            (void)put_reading(w, 1, 100, true);
+        }
+        put_clip(w);
+        /* Eleven clips fit, each with ten readings before it. */
+        assert_true(n < 10 || status_of(w).class_objects[1] >= 90);
     }
     assert_true(w->sheds > 0);
     world_free(w);
@@ -500,9 +513,10 @@ int main(void)
         cmocka_unit_test(a_small_lower_class_gives_way_bit_by_bit),
         cmocka_unit_test(a_stream_of_the_lower_class_moves_the_higher_one_once),
         cmocka_unit_test(an_unprepared_spool_borrows_one_segment),
-        cmocka_unit_test(a_spool_that_cannot_borrow_keeps_the_order),
+        cmocka_unit_test(a_spool_that_cannot_borrow_loses_one_whole_segment),
         cmocka_unit_test(a_late_reserve_waits_for_deliveries),
         cmocka_unit_test(a_reserve_keeps_a_lower_class_between_clips),
+        cmocka_unit_test(a_clip_costs_only_the_readings_beside_another),
         cmocka_unit_test(a_move_survives_cuts_kills_and_failures),
         cmocka_unit_test(a_stream_follows_an_object_that_moves),
         cmocka_unit_test(a_read_only_disk_is_read_and_nothing_is_shed),
