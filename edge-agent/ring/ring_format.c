@@ -14,6 +14,9 @@
 #define GAP_MIN_MS 1000 /* a shorter pause between two objects is no gap */
 #define STORED_MAX ((uint64_t)1 << 40)
 
+constexpr uint32_t DECLARED_BYTES = 25;     /* of a body; any record has more */
+constexpr uint32_t CASTAGNOLI = 0x82f63b78; /* the polynomial of CRC32C */
+
 size_t ring_frame_begin(struct buf *out, const char magic[4])
 {
     put_bytes(out, magic, 4);
@@ -44,6 +47,70 @@ int ring_frame_open(const uint8_t *p, size_t len, const char magic[4],
     }
     wire_init(body, p + FRAME_BYTES, load_u32(p + 8));
     return 0;
+}
+
+/* Returns the bytes of the frame at @p, or 0 if it is no valid one. */
+static size_t frame_bytes(const uint8_t *p, size_t len)
+{
+    /* The two names differ in one bit, so the length must tell them apart. */
+    const char *magic = load_u32(p + 8) == DECLARED_BYTES ? "GWRP" : "GWRR";
+    struct wire_reader body;
+
+    return ring_frame_open(p, len, magic, &body) == 0 ? FRAME_BYTES + body.left
+                                                      : 0;
+}
+
+/* Returns the number of the one bit of the body whose change would explain the
+ * frame's checksum, or SIZE_MAX. A CRC is linear, so the difference depends
+ * only on that bit's distance from the end. */
+static size_t find_wrong_bit(const uint8_t *p, size_t body_len)
+{
+    uint32_t found =
+        load_u32(p + 4) ^ crc32c(0, p + 8, body_len + FRAME_BYTES - 8);
+    uint32_t difference = 1;
+
+    for (size_t bit = 8 * body_len; bit-- > 0;) {
+        difference = difference >> 1 ^ ((difference & 1) != 0 ? CASTAGNOLI : 0);
+        if (difference == found) {
+            return bit;
+        }
+    }
+    return SIZE_MAX;
+}
+
+/* Makes a frame valid if one bit is wrong. Returns its bytes, or 0. */
+static size_t correct_frame(uint8_t *p, size_t len)
+{
+    size_t bytes = frame_bytes(p, len), bit;
+
+    for (bit = 0; bytes == 0 && bit < 8 * FRAME_BYTES; bit++) {
+        p[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        bytes = frame_bytes(p, len);
+        p[bit / 8] ^= (uint8_t)((bytes == 0) << bit % 8);
+    }
+    if (bytes > 0 || load_u32(p + 8) > len - FRAME_BYTES) {
+        return bytes;
+    }
+    bit = find_wrong_bit(p, load_u32(p + 8));
+    if (bit == SIZE_MAX) {
+        return 0;
+    }
+    CHECK(FRAME_BYTES + bit / 8 < len); /* the body's length was checked */
+    p[FRAME_BYTES + bit / 8] ^= (uint8_t)(1u << bit % 8);
+    return frame_bytes(p, len);
+}
+
+void ring_index_correct(struct buf *index)
+{
+    for (size_t at = RING_HEADS_BYTES; at + FRAME_BYTES <= index->len;) {
+        uint8_t *p = index->data + at;
+        /* Every frame of an index begins with "GWR". */
+        uint32_t wrong = (load_u32(p) ^ 0x525747) & 0xffffff;
+        size_t bytes =
+            (wrong & (wrong - 1)) == 0 ? correct_frame(p, index->len - at) : 0;
+
+        at += bytes > 0 ? bytes : 1;
+    }
 }
 
 void ring_pad(struct buf *out)

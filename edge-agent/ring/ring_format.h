@@ -111,6 +111,9 @@ void ring_frame_end(struct buf *out, size_t at);
 /* Finds the body of the frame at @p. ERR_CORRUPT, ERR_VERSION. */
 int ring_frame_open(const uint8_t *p, size_t len, const char magic[4],
                     struct wire_reader *body);
+/* Corrects the records of an index that have one wrong bit. A torn write lacks
+ * whole sectors, so it stays invalid. */
+void ring_index_correct(struct buf *index);
 /* Appends zeros up to the end of a block. */
 void ring_pad(struct buf *out);
 

@@ -188,6 +188,11 @@ static int scan_index(struct ring *r, struct ring_table *t, struct scan *scan,
     if (code == 0) {
         code = scan_heads(&index, scan, t->states, &t->next_copy, err);
     }
+    /* No head tells of an open chunk's last records, so a misread one would
+     * pass for an unfinished write, and be overwritten. */
+    if (!scan->head.closed) {
+        ring_index_correct(&index);
+    }
     for (size_t at = RING_HEADS_BYTES; code == 0 && at < index.len;) {
         struct ring_record record;
         size_t len = ring_record_at(&index, &at, scan->head.number, &record);

@@ -666,7 +666,7 @@ static void an_unreadable_index_is_set_aside_and_read_again(void **state)
 
         begin(MIB);
         store(2, 100);
-        kill_ring();
+        i < 2 ? kill_ring() : ring_close(ring);
         *fault = true;
         start_patiently();
         walk.after = objects[0].id;
@@ -679,6 +679,13 @@ static void an_unreadable_index_is_set_aside_and_read_again(void **state)
         assert_int_equal(ring_counters(ring).damaged_objects, !passes);
         *fault = false;
     }
+    begin(MIB); /* Nothing tells of a record in the last write. */
+    store(1, 100);
+    kill_ring();
+    bit_is_wrong = true;
+    start_patiently();
+    bit_is_wrong = false;
+    assert_int_equal(state_of(0), RING_KEPT);
 }
 
 static void short_runs_give_a_record_up_at_their_sixth_failure(void **state)
