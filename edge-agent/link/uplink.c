@@ -52,7 +52,7 @@ struct uplink {
 
     /* The exchange. */
     uplink_done done; /* NULL: none */
-    void (*leaving)(void *arg);
+    int (*leaving)(void *arg, struct err *err);
     void *arg;
     struct buf head_out;
     const uint8_t *body_out;
@@ -453,8 +453,12 @@ static void exchange(struct uplink *l)
 
 static void begin_exchange(struct uplink *l)
 {
-    if (l->leaving != NULL) {
-        l->leaving(l->arg);
+    struct err err = {{0}};
+    int code = l->leaving != nullptr ? l->leaving(l->arg, &err) : 0;
+
+    if (code != 0) {
+        fail(l, code, err.text);
+        return;
     }
     l->phase = EXCHANGE;
     l->begun_ms = clock_elapsed_ms();

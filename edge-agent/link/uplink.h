@@ -77,8 +77,9 @@ struct uplink_request {
      * request is never sent a second time. */
     uint32_t hold_ms;
     /* Gets the argument of done each time that the request has a connection,
-     * before its first byte leaves. It may not use the link. May be NULL. */
-    void (*leaving)(void *arg);
+     * before its first byte leaves. It may not use the link. If it fails, so
+     * does the request. May be NULL. */
+    int (*leaving)(void *arg, struct err *err);
 };
 struct uplink_answer {
     int status;

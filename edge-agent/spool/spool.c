@@ -54,7 +54,7 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
         spool_refuse(s, id, "the device's disk has failed");
         return;
     }
-    spool_note_leaving(s, e->hash);
+    spool_note_leaving(s, e, fate == SPOOL_SHED || fate == SPOOL_DAMAGED);
     if (fate != SPOOL_REPLACED) { /* the lanes in the cursor tell of those */
         s->newest_left[e->class_id] =
             larger_u64(s->newest_left[e->class_id], id);
@@ -120,6 +120,17 @@ static unsigned reluctance(const struct spool_slot *slot)
     return 2u * slot->failures + (slot->awaited > 0);
 }
 
+/* If the oldest segment is reused first, the ids on the disk have no gap. A
+ * start without a cursor can then repeat them all (spool_start.c). */
+static bool suits_better(const struct spool *s, const struct spool_slot *a,
+                         const struct spool_slot *b)
+{
+    if (reluctance(a) != reluctance(b)) {
+        return reluctance(a) < reluctance(b);
+    }
+    return s->options.stores_repeats && a->sequence < b->sequence;
+}
+
 /* Returns the first of the free slots that suit best. */
 static uint32_t free_slot(const struct spool *s)
 {
@@ -128,7 +139,7 @@ static uint32_t free_slot(const struct spool *s)
     for (uint32_t i = 0; i < s->slot_count; i++) {
         if (s->slots[i].live == 0 && i != s->active &&
             (best == SPOOL_NONE ||
-             reluctance(&s->slots[i]) < reluctance(&s->slots[best]))) {
+             suits_better(s, &s->slots[i], &s->slots[best]))) {
             best = i;
         }
     }
@@ -246,6 +257,20 @@ static bool must_look_ahead(const struct spool *s)
            spool_slots_used(s) + 1 == s->slot_count;
 }
 
+/* A start finds the last sequence by the heads, so a damaged head can make one
+ * come again. The old footer in @file must not pass for the new segment's. */
+static void skip_used_sequence(struct spool *s, int file)
+{
+    uint8_t trailer[SPOOL_TRAILER];
+    uint32_t count;
+
+    if (s->disk.read(s->disk.data, file, s->segment - SPOOL_TRAILER, trailer,
+                     sizeof trailer, NULL) == 0 &&
+        spool_trailer_peek(trailer, s->sequence + 1, &count)) {
+        s->sequence++;
+    }
+}
+
 static int take_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
                      uint32_t *slot, int *file, struct err *err)
 {
@@ -258,21 +283,30 @@ static int take_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
         grow(s, NULL) == ERR_FULL) {
         *slots_max = s->slot_count;
     }
+    code = prepare_slot(s, *slot, file, err);
+    if (code != 0) {
+        if (code == ERR_IO) {
+            spool_distrust(s, *slot);
+        }
+        return code;
+    }
+    skip_used_sequence(s, *file);
     if (s->cursor.sequence != 0 &&
         s->cursor.sequence == s->slots[*slot].sequence) {
         s->cursor.sequence = 0; /* a start must not miss it */
         s->cursor_moved = true;
     }
+    s->cursor.sequence_max = s->sequence + 1;
+    s->cursor_moved |= s->options.stores_repeats;
+    s->slots_agree = false;
     /* Invariant 3: what stood there must be known to be done. */
     code = spool_save(s, err);
-    if (code == 0) {
-        CHECK(s->slots[*slot].live == 0 && !s->cursor_moved);
-        code = prepare_slot(s, *slot, file, err);
-        if (code == ERR_IO) {
-            spool_distrust(s, *slot);
-        }
+    if (code != 0) {
+        s->disk.close(s->disk.data, *file);
+        return code;
     }
-    return code;
+    CHECK(s->slots[*slot].live == 0 && !s->cursor_moved);
+    return 0;
 }
 
 /* Sharing blocks costs one more write for each block that fills up, so it waits
@@ -288,20 +322,6 @@ static uint8_t choose_features(const struct spool *s, uint32_t slots_max)
         features |= SPOOL_FEATURE_TAILS;
     }
     return (uint8_t)features;
-}
-
-/* A start finds the last sequence by the heads, so a damaged head can make one
- * come again. The old footer in @file must not pass for the new segment's. */
-static void skip_used_sequence(struct spool *s, int file)
-{
-    uint8_t trailer[SPOOL_TRAILER];
-    uint32_t count;
-
-    if (s->disk.read(s->disk.data, file, s->segment - SPOOL_TRAILER, trailer,
-                     sizeof trailer, NULL) == 0 &&
-        spool_trailer_peek(trailer, s->sequence + 1, &count)) {
-        s->sequence++;
-    }
 }
 
 /* Begins a segment that has room for a record of @need bytes. */
@@ -320,7 +340,6 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
     if (code != 0) {
         return code;
     }
-    skip_used_sequence(s, file);
     if (s->options.new_segment != NULL) {
         code = s->options.new_segment(s->options.arg, s->sequence + 1, header,
                                       &header_len, err);
@@ -370,6 +389,10 @@ static void settle(struct spool *s, int code, const char *why)
     for (size_t i = 0; i < s->pending_count; i++) {
         struct index_entry *e = &s->pending[i];
         if (code != 0) {
+            /* The disk may have it all the same, so it counts as given up. */
+            spool_note_leaving(s, e, true);
+            s->newest_left[e->class_id] = e->id;
+            s->slots_agree = false;
             s->overcounted |= e->parts;
             spool_release(&s->slots[e->slot], spool_weight(e));
             spool_lane_count(s, e, -1);
@@ -687,7 +710,7 @@ static uint64_t end_object(struct spool *s, const struct spool_object *o,
     };
     struct index_entry e = {
         .slot = (uint16_t)s->active,
-        .kind = r.kind,
+        .kind = r.kind & 3u,
         .class_id = r.class_id,
         .lane = r.lane,
         .parts = u != NULL,
@@ -701,6 +724,9 @@ static uint64_t end_object(struct spool *s, const struct spool_object *o,
         r.prev_slot = u->parts[u->count - 1].slot;
         r.prev_at = u->parts[u->count - 1].at;
         r.stored_size = u->stored_size;
+    }
+    if (r.lane == 0 && spool_is_first(s, e.hash)) {
+        r.flags |= SPOOL_FLAG_FIRST;
     }
     memcpy(r.etag, o->etag, sizeof r.etag);
     e.stored_size =
@@ -889,6 +915,6 @@ void spool_close(struct spool *s)
     free(s->pending);
     free(s->slots);
     free(s->doubt.seen);
-    buf_free(&s->notes.tail);
+    buf_free(&s->notes.pair);
     free(s);
 }

@@ -267,6 +267,9 @@ void spool_save_last(struct spool *s);
  * go to the disk with the next spool_save, but do not make spool_moved true. */
 void spool_count_rejected(struct spool *s);
 void spool_count_unredacted(struct spool *s);
+/* Saves those two if they have changed. Call this before they are reported, so
+ * that no later report has lower ones. */
+void spool_save_counts(struct spool *s);
 /* Remembers a number of 48 bits by which a source recognizes a durable object
  * that is offered again. The latest SPOOL_MARKS are saved with the cursor, so
  * they reach the disk before a start can miss a delivered object. */
@@ -275,8 +278,8 @@ void spool_add_mark(struct spool *s, uint64_t mark);
 uint64_t spool_mark(const struct spool *s, size_t number);
 /* As spool_save, if something was given up since: before anything newer is
  * told to the cluster, for a start would hold the older one again. A read-only
- * or full disk is no error here: delivering the rest matters more. Nor is any
- * failure if the objects were damaged, because that disk may be dying. */
+ * or full disk is no error here, nor is any failure if the objects were
+ * damaged. spool_note_sending then holds back only the keys concerned. */
 int spool_save_shed(struct spool *s, struct err *err);
 
 struct spool_status {

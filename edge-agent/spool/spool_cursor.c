@@ -9,7 +9,9 @@
  *     10  1  how often flawed segments have failed (spool_doubt.h)
  *     11  1  1 if the newest segment was among them
  *     12  2  a mark that tells those segments from others
- *     14  1  how often the object at 104 was misread; then a zero
+ *     14  1  how often the object at 104 was misread
+ *     15  1  1 if the slot is valid only with its bytes from 3944 on, plus 2
+ *            if it needs its list of held ids (spool_refused.h)
  *     16  8  generation
  *     24  8  done: no id up to this is held
  *     32  8  the next id
@@ -27,6 +29,10 @@
  *    240     u64 for each of the lanes 1 to 127: the id of its last whole
  *   1256     the marks of the last 448 MQTT messages, oldest first: u32, u16
  *            identifier
+ *   3944  8  CRC32C, begun with the generation's low half, of 3952 to 3975
+ *   3952     u64 each: the highest sequence that a segment may have; the id
+ *            after the last that was ever hidden; the id after the last unsure
+ *            one (spool_overtaken.c)
  *
  * A start counts as damaged the objects that are missing from the number held,
  * and the gaps in the ids after the next id. The cursor is also written with
@@ -146,6 +152,8 @@ static int save_slot(struct spool *s, struct err *err)
 
 int spool_save(struct spool *s, struct err *err)
 {
+    /* No store recognizes a damaged object that the older slot brings back. */
+    bool twice = s->options.stores_repeats || s->lost_some;
     int code;
 
     if (!s->cursor_moved && !s->counted) {
@@ -154,14 +162,24 @@ int spool_save(struct spool *s, struct err *err)
     if (s->options.saving != NULL) {
         s->options.saving(s->options.arg);
     }
-    spool_notes_save(s);
-    memset(s->notes.left, 0, sizeof s->notes.left);
     code = save_slot(s, err);
-    if (code == 0 && s->options.stores_repeats && !s->slots_agree) {
+    if (code == 0 && twice && !s->slots_agree) {
         code = save_slot(s, err);
         s->slots_agree = code == 0;
     }
-    return code;
+    if (code != 0) {
+        return code;
+    }
+    s->unsaved = (struct spool_unsaved){0};
+    spool_notes_remove(s);
+    return 0;
+}
+
+void spool_save_counts(struct spool *s)
+{
+    if (s->counted) {
+        (void)spool_save(s, nullptr); /* the next save tries again */
+    }
 }
 
 void spool_save_last(struct spool *s)

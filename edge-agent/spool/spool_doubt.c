@@ -1,6 +1,7 @@
 #include "edge-agent/spool/spool_doubt.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/decimal.h"
@@ -45,6 +46,18 @@ uint64_t spool_hidden_after(const struct spool *s, uint64_t id)
         }
     }
     return UINT64_MAX;
+}
+
+uint64_t spool_hidden_end(const struct spool *s)
+{
+    const struct spool_doubt *d = &s->doubt;
+    uint64_t end = smaller_u64(d->end, s->next_id);
+
+    while (end > d->first && !spool_is_hidden(s, end - 1)) {
+        end--;
+    }
+    /* Nothing is known of the ids that are too old for the bits. */
+    return end > s->cursor.done + 1 ? end : 0;
 }
 
 void spool_doubt_prepare(struct spool *s)
@@ -100,6 +113,9 @@ static void end_doubt(struct spool *s)
             s->newest_left[c] = larger_u64(s->newest_left[c], s->doubt.end - 1);
         }
         s->lost_some = true;
+        s->slots_agree = false;
+        s->unsaved.given_up = s->doubt.first;
+        memset(s->unsaved.hashes, 0xff, sizeof s->unsaved.hashes);
     }
     for (uint32_t i = 0; i < s->slot_count; i++) {
         struct spool_slot *slot = &s->slots[i];
@@ -146,6 +162,7 @@ void spool_doubt_begin(struct spool *s)
         mark == c->flaw_mark ? (uint8_t)(c->flaw_readings + 1) : 1;
     c->flaw_mark = mark;
     judge_doubt(s);
+    c->hidden_end = larger_u64(c->hidden_end, spool_hidden_end(s));
     s->misread_before = c->misread_id;
     s->misreads_before = c->misreads;
     if (c->misread_id <= c->done) {
@@ -167,12 +184,16 @@ void spool_doubt_begin(struct spool *s)
 
 bool spool_read_again(struct spool *s)
 {
-    if (s->doubt.seen == NULL) {
-        return false;
+    bool any = s->doubt.seen != nullptr || s->notes.unread;
+
+    if (s->notes.unread) {
+        spool_drop_overtaken(s, true);
     }
-    spool_scan_again(s);
-    judge_doubt(s);
-    return true;
+    if (s->doubt.seen != nullptr) {
+        spool_scan_again(s);
+        judge_doubt(s);
+    }
+    return any;
 }
 
 /* Returns true if the disk takes the cursor. If it does not, the whole card may

@@ -29,22 +29,33 @@ struct spool;
 #define SPOOL_READINGS STATE_READINGS
 #define SPOOL_AGAIN_MS STATE_AGAIN_MS
 
+#define SPOOL_UNSURE \
+    "the device cannot read whether it has sent a newer version already"
+
 /* Notes that reading the held object @id has failed just now. Returns true if
  * it is to be given up. Otherwise the caller sets it aside. */
 bool spool_misread(struct spool *s, uint64_t id);
-/* Reads the flawed segments again. A failure does not count. Returns true if
- * there were any; objects with old ids may be held afterwards. */
+/* Reads the flawed segments and notes again. A failure does not count. Returns
+ * true if there were any; objects with old ids may be held afterwards. */
 bool spool_read_again(struct spool *s);
 /* Call this regularly, with clock_elapsed_ms. When it is due, it reads the
  * flawed segments again, and lets the misread objects rest no longer. Returns
  * true if there were any of either. */
 bool spool_doubt_tick(struct spool *s, uint64_t now_ms);
 /* Call this right before the store can receive the objects @ids, so that no
- * hidden object replaces one of them later. It may drop older objects of their
- * keys that have come to light since they were chosen. */
-void spool_note_sending(struct spool *s, const uint64_t *ids, size_t count);
+ * older version replaces one of them later (spool_overtaken.c). If it returns
+ * false, none may leave, and spool_must_wait tells which are the cause. It may
+ * drop older objects of their keys that have come to light since they were
+ * chosen. @may_note is false while an agent may take over that reads no notes.
+ */
+[[nodiscard]] bool spool_note_sending(struct spool *s, const uint64_t *ids,
+                                      size_t count, bool may_note);
+bool spool_must_wait(struct spool *s, uint64_t id);
 /* Does the same for a file that bypasses the spool. */
-void spool_note_file(struct spool *s, const char *key, size_t len);
+[[nodiscard]] bool spool_note_file(struct spool *s, const char *key, size_t len,
+                                   bool may_note);
+/* Returns true if only the notes keep an older version from being sent. */
+bool spool_needs_notes(const struct spool *s);
 /* Returns how many objects the flawed segments are known to hide, at least. */
 uint64_t spool_missing_count(const struct spool *s);
 /* Returns that number plus the number of misread objects. */

@@ -22,7 +22,12 @@
 #define CURSOR_MARKS (CURSOR_LANES + 8 * SPOOL_LANES)
 #define CURSOR_END (CURSOR_MARKS + SPOOL_MARKS * SPOOL_MARK)
 
-_Static_assert(CURSOR_END <= SPOOL_BLOCK, "a cursor fits into its slot");
+constexpr size_t CURSOR_GUARD = 32; /* bytes, from CURSOR_END on */
+constexpr uint8_t CURSOR_GUARDED = 1;
+constexpr uint8_t CURSOR_NEEDS_LIST = 2;
+
+_Static_assert(CURSOR_END + CURSOR_GUARD <= SPOOL_BLOCK,
+               "a cursor fits into its slot");
 
 /* Of an entry's first word. */
 #define ENTRY_AT_MASK 0x1ffffu
@@ -369,6 +374,32 @@ static uint32_t rest_crc(const uint8_t *cursor)
                   CURSOR_END - CURSOR_LANES - 8);
 }
 
+/* The checksum begins with the generation, which ties the parts together. */
+static uint32_t guard_crc(const uint8_t *cursor)
+{
+    return crc32c(load_u32(cursor + 16), cursor + CURSOR_END + 8,
+                  CURSOR_GUARD - 8);
+}
+
+static void write_guard(const struct spool_cursor *c, uint8_t *cursor)
+{
+    store_u64(cursor + CURSOR_END + 8, c->sequence_max);
+    store_u64(cursor + CURSOR_END + 16, c->hidden_end);
+    store_u64(cursor + CURSOR_END + 24, c->unsure_end);
+    store_u64(cursor + CURSOR_END, guard_crc(cursor));
+}
+
+static void read_guard(const uint8_t *cursor, struct spool_cursor *c)
+{
+    c->guarded = (cursor[15] & CURSOR_GUARDED) != 0;
+    if (c->guarded) {
+        c->needs_list = (cursor[15] & CURSOR_NEEDS_LIST) != 0;
+        c->sequence_max = load_u64(cursor + CURSOR_END + 8);
+        c->hidden_end = load_u64(cursor + CURSOR_END + 16);
+        c->unsure_end = load_u64(cursor + CURSOR_END + 24);
+    }
+}
+
 void spool_cursor_write(const struct spool_cursor *c, uint8_t *out)
 {
     const uint64_t words[] = {
@@ -386,6 +417,8 @@ void spool_cursor_write(const struct spool_cursor *c, uint8_t *out)
     out[11] = c->hides_newest;
     store_u16(out + 12, c->flaw_mark);
     out[14] = c->misreads;
+    out[15] =
+        c->needs_list ? CURSOR_GUARDED | CURSOR_NEEDS_LIST : CURSOR_GUARDED;
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         store_u64(out + 16 + 8 * i, words[i]);
     }
@@ -396,6 +429,7 @@ void spool_cursor_write(const struct spool_cursor *c, uint8_t *out)
     out[9] = !all_zero(out + CURSOR_LANES + 8, CURSOR_END - CURSOR_LANES - 8);
     store_u32(out + 4, crc32c(0, out + 8, SPOOL_CURSOR - 8));
     write_more(c, out);
+    write_guard(c, out);
     store_u64(out + CURSOR_LANES, out[9] != 0 ? rest_crc(out) : 0);
 }
 
@@ -403,7 +437,8 @@ bool spool_cursor_read(const uint8_t *p, struct spool_cursor *out)
 {
     if (load_u32(p) != MAGIC_CURSOR || p[8] != SPOOL_VERSION ||
         load_u32(p + 4) != crc32c(0, p + 8, SPOOL_CURSOR - 8) ||
-        (p[9] != 0 && load_u64(p + CURSOR_LANES) != rest_crc(p))) {
+        (p[9] != 0 && load_u64(p + CURSOR_LANES) != rest_crc(p)) ||
+        (p[15] != 0 && load_u64(p + CURSOR_END) != guard_crc(p))) {
         return false;
     }
     *out = (struct spool_cursor){
@@ -423,6 +458,7 @@ bool spool_cursor_read(const uint8_t *p, struct spool_cursor *out)
         .flash_bytes = load_u64(p + 88),
     };
     read_more(p, out);
+    read_guard(p, out);
     if (p[9] != 0) {
         for (size_t i = 1; i < SPOOL_LANES; i++) {
             out->lane_done[i] = load_u64(p + CURSOR_LANES + 8 * i);

@@ -142,6 +142,8 @@ enum spool_kind {
 #define SPOOL_FLAG_PARTS 1u    /* the bytes stand in parts */
 #define SPOOL_FLAG_ENVELOPE 2u /* the bytes are an envelope, not a body */
 #define SPOOL_FLAG_MOVED 4u    /* a copy from an earlier segment */
+/* No older object of its key could be sent any more when it was written. */
+#define SPOOL_FLAG_FIRST 8u
 
 struct spool_head {
     uint64_t sequence;
@@ -218,6 +220,13 @@ struct spool_cursor {
     uint64_t class_done[SPOOL_CLASSES]; /* as done, for each class */
     uint64_t lane_done[SPOOL_LANES];    /* the id of each lane's last whole */
     uint8_t marks[SPOOL_MARKS * SPOOL_MARK]; /* oldest first; zeros: none */
+
+    /* See spool_overtaken.c. Agents up to 0.8.0 write none of these. */
+    bool guarded;          /* the fields below were written */
+    bool needs_list;       /* it omits objects that are done */
+    uint64_t sequence_max; /* a later segment shows that it is out of date */
+    uint64_t hidden_end;   /* all ids that were ever hidden are lower */
+    uint64_t unsure_end;   /* lower ids may have been delivered already */
 };
 
 /* Bytes of the head with a seal header of @header_len bytes; of a record. */

@@ -29,7 +29,8 @@ struct index_entry {
     uint32_t at;    /* of the record in its segment */
     uint32_t stored_size;
     uint16_t slot; /* number of its segment */
-    uint8_t kind;
+    unsigned kind : 2;
+    bool unsure : 1; /* it is stranded by spool_overtaken.c */
     uint8_t class_id;
     uint8_t lane;
     uint8_t refusal;   /* 0, or the number of a reason (spool_refused.h) */
@@ -40,8 +41,8 @@ struct index_entry {
      * object of its key. */
     bool resting : 1;
     bool overdue : 1; /* it counts as refused, but the store may yet take it */
-    /* This store cannot open it, so it rests for good, and nothing waits for it
-     * (edge-agent/sync/backlog_keys.h). */
+    /* It is never sent, and nothing waits for it. Either it is unsure, or this
+     * store cannot open it (edge-agent/sync/backlog_keys.h). */
     bool stranded : 1;
     bool noted : 1; /* by spool_note_sending */
     bool parts : 1;

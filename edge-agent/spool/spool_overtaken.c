@@ -1,15 +1,21 @@
-/* spool_overtaken.c: keeps a hidden object from replacing a newer one.
+/* spool_overtaken.c: keeps an older version of a key from following a newer
+ * one.
  *
- * Nothing tells the keys of hidden objects (spool_doubt.h), so later objects of
- * those keys are delivered. The store may have an object as soon as it is sent,
- * whether or not an answer comes. So each is noted before that, and an older
- * object of its key that comes to light afterwards is given up.
+ * The rule: an object leaves the device only if the disk shows what became of
+ * the older ones of its key. Otherwise it waits.
  *
- * A note stays true for ever, so none is replaced. The file "notes" is removed
- * once the cursor has passed them all. Each pair of its blocks has up to 204
- * notes, which are written to the two in turn, so that a torn write leaves the
- * earlier ones. Notes that the disk does not take wait in memory, because
- * getting the backlog off such a disk matters more.
+ *     the older one                      what the disk must have
+ *     does not exist: SPOOL_FLAG_FIRST   nothing
+ *     was given up                       a cursor that omits it
+ *     may be hidden (spool_doubt.h)      a note of the newer one
+ *
+ * An object that comes to light behind a note is given up. If a start cannot
+ * read what the disk has, the objects that it may concern are "unsure". They
+ * are stranded (spool_index.h), and so are neither sent nor lost.
+ *
+ * A note stays true for ever. The file "notes" is removed once the cursor has
+ * passed all ids that were hidden. Each pair of its blocks has up to 204 notes.
+ * One block is synced before the other is written, so either serves alone.
  *
  *      0  4  CRC32C of 4 to 19
  *      4  4  the hash of the key
@@ -21,6 +27,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/decimal.h"
+#include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
@@ -28,10 +35,11 @@
 #include "crypto/digest.h"
 #include "crypto/prim.h"
 #include "edge-agent/spool/spool_doubt.h"
+#include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/spool/spool_state.h"
 
-#define NOTE 20U
-#define BLOCK_NOTES (SPOOL_BLOCK / NOTE * NOTE) /* their bytes */
+constexpr size_t NOTE = 20;
+constexpr size_t BLOCK_NOTES = SPOOL_BLOCK / NOTE * NOTE; /* their bytes */
 
 /* Pieces, wholes and references do not replace each other by their keys. */
 static bool is_plain(const struct index_entry *e)
@@ -52,17 +60,50 @@ static uint32_t digest_of_key(const char *key, size_t len)
 /* Returns 0 if the key cannot be read. */
 static uint32_t digest_of_object(struct spool *s, uint64_t id)
 {
-    struct buf text = {0};
+    [[gnu::cleanup(buf_free)]] struct buf text = {0};
     struct spool_object o;
-    uint32_t digest = spool_get_checked(s, id, &o, &text, NULL) == 0
-                          ? digest_of_key(o.key, o.key_len)
-                          : 0;
 
-    buf_free(&text);
-    return digest;
+    return spool_get_checked(s, id, &o, &text, nullptr) == 0
+               ? digest_of_key(o.key, o.key_len)
+               : 0;
 }
 
-/* ---- applying ---- */
+/* ---- what has left since the cursor was saved ---- */
+
+void spool_note_leaving(struct spool *s, const struct index_entry *e,
+                        bool given_up)
+{
+    struct spool_unsaved *u = &s->unsaved;
+
+    u->hashes[e->hash / 8 % SPOOL_LEFT_BYTES] |= (uint8_t)(1u << e->hash % 8);
+    if (given_up && (u->given_up == 0 || e->id < u->given_up)) {
+        u->given_up = e->id;
+    }
+}
+
+static bool has_left(const struct spool *s, uint32_t hash)
+{
+    return (s->unsaved.hashes[hash / 8 % SPOOL_LEFT_BYTES] >> hash % 8 & 1) !=
+           0;
+}
+
+bool spool_is_first(struct spool *s, uint32_t hash)
+{
+    /* A cluster recognizes a delivered object that a start holds again. */
+    bool may_return = s->options.stores_repeats || s->unsaved.given_up != 0;
+
+    if (s->doubt.seen != nullptr || (may_return && has_left(s, hash))) {
+        return false;
+    }
+    for (size_t i = 0; i < s->pending_count; i++) {
+        if (s->pending[i].hash == hash) {
+            return false;
+        }
+    }
+    return spool_index_find(s->index, hash, UINT64_MAX) == nullptr;
+}
+
+/* ---- reading notes ---- */
 
 static bool may_have_key(struct spool *s, uint64_t id, uint32_t noted)
 {
@@ -76,116 +117,175 @@ static void apply_note(struct spool *s, const uint8_t *note)
     uint64_t id = load_u64(note + 8);
     const struct index_entry *e;
 
-    if (load_u32(note) != crc32c(0, note + 4, NOTE - 4)) {
-        return;
-    }
-    while ((e = spool_index_find(s->index, load_u32(note + 4), id)) != NULL) {
+    while ((e = spool_index_find(s->index, load_u32(note + 4), id)) !=
+           nullptr) {
         id = e->id;
-        if (is_plain(e) && may_have_key(s, id, load_u32(note + 16))) {
+        if (is_plain(e) && id >= s->cursor.unsure_end &&
+            may_have_key(s, id, load_u32(note + 16))) {
             log_line(LOG_ERROR,
                      "dropped an object that could not be read until a newer "
                      "one of its key was sent",
-                     "id", DECIMAL(id), NULL);
+                     "id", DECIMAL(id), nullptr);
             spool_drop(s, id, SPOOL_DAMAGED);
         }
     }
 }
 
-static void apply_notes(struct spool *s, const uint8_t *notes, size_t len)
+/* Applies the valid notes. Returns false if there is anything else but zeros.
+ */
+static bool apply_notes(struct spool *s, const uint8_t *notes, size_t len)
 {
-    for (size_t at = 0; at + NOTE <= len; at += NOTE) {
-        apply_note(s, notes + at);
+    static const uint8_t none[NOTE];
+    bool sound = true;
+
+    for (const uint8_t *p = notes; p + NOTE <= notes + len; p += NOTE) {
+        if (load_u32(p) == crc32c(0, p + 4, NOTE - 4)) {
+            apply_note(s, p);
+        } else {
+            sound &= memcmp(p, none, NOTE) == 0;
+        }
     }
+    return sound;
 }
 
-void spool_drop_overtaken(struct spool *s)
+/* A block beyond @size is sound, because none of its pair's notes counts yet.
+ */
+static bool apply_block(struct spool *s, int file, uint64_t at, uint64_t size)
 {
     uint8_t block[SPOOL_BLOCK];
-    uint64_t size = 0;
-    int file;
 
-    apply_notes(s, s->notes.tail.data, s->notes.tail.len);
-    if (s->options.look_only ||
-        s->disk.open(s->disk.data, SPOOL_NOTES_FILE, false, &file, NULL) != 0) {
-        return;
-    }
-    s->notes.end_id = s->next_id;
-    (void)s->disk.size(s->disk.data, file, &size, NULL);
-    for (uint64_t at = 0; at + sizeof block <= size; at += sizeof block) {
-        (void)spool_disk_salvage(&s->disk, file, at, block, sizeof block);
-        apply_notes(s, block, sizeof block);
-    }
-    s->disk.close(s->disk.data, file);
+    return at + sizeof block > size ||
+           (spool_disk_salvage(&s->disk, file, at, block, sizeof block) == 0 &&
+            apply_notes(s, block, sizeof block));
 }
 
-/* ---- saving ---- */
-
-/* Makes as many notes of the tail durable as one block takes. */
-static bool write_block(struct spool *s, int file)
+/* Returns false if some notes may have been missed. */
+static bool apply_file(struct spool *s)
 {
-    struct spool_notes *n = &s->notes;
-    size_t len = (size_t)smaller_u64(n->tail.len, BLOCK_NOTES);
-    uint8_t block[SPOOL_BLOCK] = {0};
-    bool begins = n->saved == 0;
     uint64_t size = 0;
+    bool whole;
+    int file;
+    int code =
+        s->disk.open(s->disk.data, SPOOL_NOTES_FILE, false, &file, nullptr);
 
-    CHECK(n->saved < len);
-    if (begins && s->disk.size(s->disk.data, file, &size, NULL) != 0) {
-        return false;
+    s->notes.exist = code != ERR_NOT_FOUND;
+    if (code != 0) {
+        return !s->notes.exist;
     }
-    n->at = begins ? mem_round_up((size_t)size, 2 * SPOOL_BLOCK)
-                   : n->at ^ SPOOL_BLOCK;
-    n->saved = 0; /* After a failure, another pair of blocks is tried. */
-    memcpy(block, n->tail.data, len);
-    s->cursor.flash_bytes += sizeof block;
-    if (s->disk.write(s->disk.data, file, n->at, block, sizeof block, NULL) !=
-            0 ||
-        s->disk.sync(s->disk.data, file, NULL) != 0 ||
-        (begins && s->disk.sync_dir(s->disk.data, NULL) != 0)) {
-        return false;
+    if (s->notes.unread && s->disk.uncache != nullptr) {
+        s->disk.uncache(s->disk.data, file);
     }
-    if (len == BLOCK_NOTES) { /* The last notes take the place of these. */
-        size_t moved = (size_t)smaller_u64(n->tail.len - len, len);
+    whole = s->disk.size(s->disk.data, file, &size, nullptr) == 0;
+    for (uint64_t at = 0; at < size; at += 2 * SPOOL_BLOCK) {
+        bool first = apply_block(s, file, at, size);
 
-        memcpy(n->tail.data, n->tail.data + n->tail.len - moved, moved);
-        n->tail.len -= len;
+        whole &= apply_block(s, file, at + SPOOL_BLOCK, size) || first;
+    }
+    s->disk.close(s->disk.data, file);
+    return whole;
+}
+
+static void set_unsure(struct spool *s, struct index_entry *e, bool unsure)
+{
+    if (unsure) {
+        spool_refuse(s, e->id, SPOOL_UNSURE);
     } else {
-        n->saved = len;
+        CHECK(s->refused[e->class_id].count > 0); /* it was counted there */
+        s->refused[e->class_id].count--;
+        e->refusal = 0;
+    }
+    e->unsure = e->stranded = e->resting = unsure;
+}
+
+void spool_drop_overtaken(struct spool *s, bool knows_hidden_end)
+{
+    struct spool_cursor *c = &s->cursor;
+    struct index_entry *e;
+    uint32_t step = 0;
+    uint64_t end;
+
+    if (s->options.look_only) {
+        return;
+    }
+    s->notes.unread = !apply_file(s);
+    if (s->notes.exist && !knows_hidden_end) {
+        c->hidden_end = s->next_id;
+    }
+    end = larger_u64(c->unsure_end, s->notes.unread ? c->hidden_end : 0);
+    while ((e = spool_index_walk(s->index, &step)) != nullptr) {
+        bool unsure = is_plain(e) && e->id < end;
+
+        /* One that the store cannot open stays stranded for that reason. */
+        if (unsure != e->unsure && e->stranded == e->unsure) {
+            set_unsure(s, e, unsure);
+        }
+    }
+}
+
+/* ---- writing notes ---- */
+
+static bool write_pair(struct spool *s, int file)
+{
+    const struct spool_notes *n = &s->notes;
+    uint8_t block[SPOOL_BLOCK] = {0};
+
+    CHECK(n->pair.len <= BLOCK_NOTES); /* append_notes takes no more */
+    memcpy(block, n->pair.data, n->pair.len);
+    for (uint64_t at = n->at; at <= n->at + SPOOL_BLOCK; at += SPOOL_BLOCK) {
+        s->cursor.flash_bytes += sizeof block;
+        if (s->disk.write(s->disk.data, file, at, block, sizeof block,
+                          nullptr) != 0 ||
+            s->disk.sync(s->disk.data, file, nullptr) != 0) {
+            return false;
+        }
     }
     return true;
 }
 
-void spool_notes_save(struct spool *s)
+static bool append_notes(struct spool *s, int file, const struct buf *notes)
 {
     struct spool_notes *n = &s->notes;
+
+    for (size_t at = 0, len; at < notes->len; at += len) {
+        uint64_t size;
+
+        if (n->pair.len % BLOCK_NOTES == 0) {
+            if (s->disk.size(s->disk.data, file, &size, nullptr) != 0 ||
+                s->disk.sync_dir(s->disk.data, nullptr) != 0) {
+                return false;
+            }
+            n->at = mem_round_up((size_t)size, 2 * SPOOL_BLOCK);
+            buf_clear(&n->pair);
+        }
+        len = (size_t)smaller_u64(notes->len - at, BLOCK_NOTES - n->pair.len);
+        buf_append(&n->pair, notes->data + at, len);
+        if (!write_pair(s, file)) {
+            buf_clear(&n->pair); /* The next attempt takes other blocks. */
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Makes @notes durable, and applies them. */
+static bool save_notes(struct spool *s, const struct buf *notes)
+{
+    bool saved;
     int file;
 
-    if (n->end_id != 0 && n->end_id <= spool_floor(s) &&
-        s->disk.remove(s->disk.data, SPOOL_NOTES_FILE, NULL) == 0) {
-        buf_free(&n->tail);
-        n->end_id = n->saved = 0;
+    /* The cursor says which ids the notes may concern. */
+    if ((s->unwritable && spool_save(s, nullptr) != 0) ||
+        s->disk.open(s->disk.data, SPOOL_NOTES_FILE, true, &file, nullptr) !=
+            0) {
+        return false;
     }
-    if (n->saved < n->tail.len &&
-        s->disk.open(s->disk.data, SPOOL_NOTES_FILE, true, &file, NULL) == 0) {
-        while (n->saved < n->tail.len && write_block(s, file)) {
-        }
-        s->disk.close(s->disk.data, file);
-    }
+    s->notes.exist = true;
+    saved = append_notes(s, file, notes);
+    s->disk.close(s->disk.data, file);
+    return saved && apply_notes(s, notes->data, notes->len);
 }
 
-/* ---- noting ---- */
-
-/* Saves the cursor if an earlier version of a key has just left. Otherwise a
- * start would hold that again, and count it as overtaken, or send it after a
- * file that the spool knows nothing of. */
-static void save_if_left(struct spool *s, uint32_t hash)
-{
-    if ((s->notes.left[hash / 8 % SPOOL_LEFT_BYTES] >> hash % 8 & 1) != 0) {
-        (void)spool_save(s, NULL);
-    }
-}
-
-static void add_note(struct spool *s, uint32_t hash, uint64_t id,
+static void put_note(struct buf *notes, uint32_t hash, uint64_t id,
                      uint32_t digest)
 {
     uint8_t note[NOTE];
@@ -194,63 +294,138 @@ static void add_note(struct spool *s, uint32_t hash, uint64_t id,
     store_u64(note + 8, id);
     store_u32(note + 16, digest);
     store_u32(note, crc32c(0, note + 4, NOTE - 4));
-    buf_append(&s->notes.tail, note, sizeof note);
-    s->notes.end_id = s->next_id;
-    apply_note(s, note);
+    buf_append(notes, note, sizeof note);
 }
 
-void spool_note_leaving(struct spool *s, uint32_t hash)
+void spool_notes_remove(struct spool *s)
 {
-    s->notes.left[hash / 8 % SPOOL_LEFT_BYTES] |= (uint8_t)(1u << hash % 8);
-}
+    struct spool_notes *n = &s->notes;
 
-/* Returns true if an older object of the key of @e may yet be sent after it:
- *
- *     an older one of its hash is stranded    no: it is passed on purpose
- *     another older one is held               yes: it has just come to light
- *     none is held                            only if ids are hidden
- */
-static bool may_overtake(struct spool *s, const struct index_entry *e)
-{
-    bool may = s->doubt.seen != NULL;
-
-    if (!may && !s->notes.some_found) {
-        return false;
+    if (n->exist && s->cursor.hidden_end <= spool_floor(s) &&
+        s->disk.remove(s->disk.data, SPOOL_NOTES_FILE, nullptr) == 0) {
+        buf_free(&n->pair);
+        *n = (struct spool_notes){0};
     }
-    while ((e = spool_index_find(s->index, e->hash, e->id)) != NULL) {
-        if (e->stranded) {
+}
+
+bool spool_needs_notes(const struct spool *s)
+{
+    return s->notes.exist && (s->doubt.seen != nullptr || s->notes.unread ||
+                              s->unsaved.given_up != 0);
+}
+
+/* ---- sending ---- */
+
+enum need { NEED_NOTHING, NEED_CURSOR, NEED_NOTE, NEED_PATIENCE };
+
+static bool was_first(struct spool *s, const struct index_entry *e)
+{
+    [[gnu::cleanup(buf_free)]] struct buf record = {0};
+    struct spool_record r;
+
+    return spool_read_record(s, e->slot, e->at, &record, &r, nullptr) == 0 &&
+           (r.flags & SPOOL_FLAG_FIRST) != 0;
+}
+
+/* The plan sends no object before an older one of its key. So one that is held
+ * has just come to light, or is stranded. */
+static enum need need_of_key(struct spool *s, const struct index_entry *e)
+{
+    bool hidden = s->doubt.seen != nullptr && s->doubt.first < e->id;
+    bool held = false;
+
+    if (!hidden && !s->notes.some_found && !s->notes.unread) {
+        return NEED_NOTHING;
+    }
+    while ((e = spool_index_find(s->index, e->hash, e->id)) != nullptr) {
+        /* A note would cost an object that another store may yet open. */
+        if (e->stranded && !e->unsure) {
+            return hidden ? NEED_PATIENCE : NEED_NOTHING;
+        }
+        held |= e->id >= s->cursor.unsure_end;
+    }
+    return hidden || held ? NEED_NOTE : NEED_NOTHING;
+}
+
+static enum need need_of(struct spool *s, uint64_t id)
+{
+    const struct index_entry *e = spool_index_get(s->index, id);
+    enum need need;
+    bool unsaved;
+
+    if (e == nullptr || e->noted || !is_plain(e)) {
+        return NEED_NOTHING;
+    }
+    need = need_of_key(s, e);
+    /* A start would take a delivered version behind a note for a lost one. */
+    unsaved = has_left(s, e->hash) &&
+              (need == NEED_NOTE ||
+               (s->unsaved.given_up != 0 && s->unsaved.given_up < id));
+    if ((need == NEED_NOTHING && !unsaved) || was_first(s, e)) {
+        return NEED_NOTHING;
+    }
+    return unsaved ? NEED_CURSOR : need;
+}
+
+bool spool_must_wait(struct spool *s, uint64_t id)
+{
+    return need_of(s, id) != NEED_NOTHING;
+}
+
+bool spool_note_sending(struct spool *s, const uint64_t *ids, size_t count,
+                        bool may_note)
+{
+    [[gnu::cleanup(buf_free)]] struct buf notes = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        enum need need = need_of(s, ids[i]);
+
+        if (need == NEED_CURSOR && spool_save(s, nullptr) == 0) {
+            need = need_of(s, ids[i]);
+        }
+        if (need == NEED_NOTE && may_note) {
+            put_note(&notes, spool_index_get(s->index, ids[i])->hash, ids[i],
+                     digest_of_object(s, ids[i]));
+        } else if (need != NEED_NOTHING) {
             return false;
         }
-        may = true;
     }
-    return may;
-}
+    if (notes.len > 0 && !save_notes(s, &notes)) {
+        return false;
+    }
+    for (size_t at = 0; at < notes.len; at += NOTE) {
+        struct index_entry *e =
+            spool_index_get(s->index, load_u64(notes.data + at + 8));
 
-void spool_note_sending(struct spool *s, const uint64_t *ids, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        struct index_entry *e = spool_index_get(s->index, ids[i]);
-
-        if (e != NULL && !e->noted && is_plain(e) && may_overtake(s, e)) {
-            uint32_t hash = e->hash;
-
+        if (e != nullptr) {
             e->noted = true;
-            save_if_left(s, hash);
-            add_note(s, hash, ids[i], digest_of_object(s, ids[i]));
         }
     }
-    spool_notes_save(s);
+    return true;
 }
 
-void spool_note_file(struct spool *s, const char *key, size_t len)
+bool spool_note_file(struct spool *s, const char *key, size_t len,
+                     bool may_note)
 {
+    [[gnu::cleanup(buf_free)]] struct buf notes = {0};
     uint32_t hash = spool_hash(key, len);
+    const struct index_entry *e = spool_index_find(s->index, hash, UINT64_MAX);
+    bool may_return = s->options.stores_repeats || s->unsaved.given_up != 0;
+    uint64_t gap;
 
-    save_if_left(s, hash);
-    /* A held object of the key may be newer than the file. */
-    if (s->doubt.seen != NULL &&
-        spool_index_find(s->index, hash, UINT64_MAX) == NULL) {
-        add_note(s, hash, s->doubt.end, digest_of_key(key, len));
-        spool_notes_save(s);
+    /* An id without a record shows a start that has lost the cursor that the
+     * older records may be out of date. */
+    if (s->options.stores_repeats) {
+        (void)spool_take_id(s, &gap, nullptr);
     }
+    if (has_left(s, hash) && spool_save(s, nullptr) != 0 && may_return) {
+        return false;
+    }
+    /* A held object of the key may be newer than the file. */
+    if (e != nullptr ? !e->unsure || !s->notes.unread
+                     : s->doubt.seen == nullptr) {
+        return true;
+    }
+    put_note(&notes, hash, s->cursor.hidden_end, digest_of_key(key, len));
+    return may_note && save_notes(s, &notes);
 }

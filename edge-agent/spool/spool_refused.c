@@ -304,12 +304,18 @@ static int write_list(struct spool *s, const struct spool_cursor *cursor,
     return code != 0 ? code : s->disk.sync(s->disk.data, s->cursor_file, err);
 }
 
-int spool_list_save(struct spool *s, const struct spool_cursor *cursor,
+int spool_list_save(struct spool *s, struct spool_cursor *cursor,
                     struct err *err)
 {
     bool omits = omits_some(s, cursor);
     int code = erase_early_lists(s, err);
 
+    /* The list is then the only record. If it is lost, the marks of the classes
+     * alone could omit a newer version, and leave the older one. */
+    cursor->needs_list = omits && s->options.stores_repeats;
+    for (uint8_t c = 0; cursor->needs_list && c < SPOOL_CLASSES; c++) {
+        cursor->class_done[c] = cursor->done;
+    }
     /* Each object can become a run of its own when the disk is already full. */
     if (code == 0 && s->options.stores_repeats) {
         size_t pages = spool_index_count(s->index) / PAGE_RUNS + 1;
@@ -321,7 +327,7 @@ int spool_list_save(struct spool *s, const struct spool_cursor *cursor,
         (!omits && spool_refused_count(s) == 0 && s->doubt.seen == NULL)) {
         return code;
     }
-    return write_list(s, cursor, omits && s->options.stores_repeats, err);
+    return write_list(s, cursor, cursor->needs_list, err);
 }
 
 size_t spool_list_pages(const struct spool *s)
@@ -382,15 +388,17 @@ static void apply_page(struct spool *s, const uint8_t *p, size_t len,
     apply_gap(s, last, load_u64(p + 16));
 }
 
-void spool_list_load(struct spool *s)
+bool spool_list_load(struct spool *s)
 {
-    uint64_t size = 0;
+    /* Of each list: the generation of its pages, until one is missing. */
+    uint64_t unbroken[2] = {0}, size = 0;
+    bool whole = false;
     uint8_t *p;
     int file;
 
     if (s->disk.open(s->disk.data, SPOOL_CURSOR_FILE, false, &file, NULL) !=
         0) {
-        return;
+        return false;
     }
     (void)s->disk.size(s->disk.data, file, &size, NULL);
     p = mem_alloc(PAGE);
@@ -400,17 +408,24 @@ void spool_list_load(struct spool *s)
                                   PAGE, NULL) == 0
                          ? check_page(p)
                          : 0;
+        uint64_t generation = len > 0 ? load_u64(p + 8) : 0;
+
+        unbroken[i & 1] =
+            i < 2 || unbroken[i & 1] == generation ? generation : 0;
         if (len == 0) {
             continue;
         }
         /* An older cursor would take the list's gaps for lost objects. */
-        if (load_u64(p + 8) > s->cursor.generation) {
+        if (generation > s->cursor.generation) {
             s->early_pages[i & 1] = i / 2 + 1;
-        } else {
+        } else if (unbroken[i & 1] != 0 || !s->options.stores_repeats) {
             apply_page(s, p, len, i < 2);
+            whole |= unbroken[i & 1] == s->cursor.generation &&
+                     load_u64(p + 16) + 1 == s->cursor.next_id;
         }
         s->next_id = larger_u64(s->next_id, load_u64(p + 16) + 1);
     }
     free(p);
     s->disk.close(s->disk.data, file);
+    return whole;
 }

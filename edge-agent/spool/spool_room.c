@@ -300,7 +300,7 @@ static uint64_t shed_limit(const struct spool *s)
 /* Returns the bytes that a rehearsal has passed over in segments which stay in
  * use, but which a move could have freed. */
 static uint64_t passed_over(const struct spool *s,
-                             const struct spool_slot *slots)
+                            const struct spool_slot *slots)
 {
     uint64_t bytes = 0;
 

@@ -82,7 +82,9 @@ static int load_cursor(struct spool *s, struct scan *scan, struct err *err)
 
     for (int i = 0; i < 2 && code == 0; i++) {
         struct spool_cursor c;
-        if (spool_cursor_read(blocks + i * SPOOL_BLOCK, &c)) {
+        /* Without its second part, a slot lacks the marks of the classes. */
+        if (spool_cursor_read(blocks + i * SPOOL_BLOCK, &c) &&
+            (c.more || !c.guarded || !s->options.stores_repeats)) {
             valid++;
             s->cursor = c.generation > s->cursor.generation ? c : s->cursor;
         }
@@ -323,7 +325,7 @@ static void take(struct spool *s, const struct found *f,
         .at = e->at,
         .stored_size = e->stored_size,
         .slot = (uint16_t)f->slot,
-        .kind = e->kind,
+        .kind = e->kind & 3u,
         .class_id = e->class_id,
         .lane = e->lane,
         .parts = e->parts,
@@ -540,6 +542,23 @@ static void count_missing(struct spool *s, const struct scan *scan)
     s->doubt.missing = missing;
 }
 
+/* A store that cannot recognize a repeat must get an object again only with all
+ * that were sent after it. So if the record of what is done is lost or out of
+ * date, the objects before an id without a record are unsure. */
+static void load_lists(struct spool *s, const struct scan *scan)
+{
+    struct spool_cursor *c = &s->cursor;
+    bool has_list = spool_list_load(s);
+    bool is_lost = c->generation == 0 || (c->needs_list && !has_list) ||
+                   (c->guarded && s->sequence > c->sequence_max);
+
+    if (is_lost && s->options.stores_repeats) {
+        c->unsure_end = larger_u64(
+            c->unsure_end, scan->headless ? s->next_id : spool_hidden_end(s));
+    }
+    c->sequence_max = larger_u64(c->sequence_max, s->sequence);
+}
+
 /* No id that a flaw may hide is used again. */
 static void skip_ids(struct spool *s, const struct scan *scan)
 {
@@ -620,7 +639,7 @@ int spool_start(struct spool *s, struct err *err)
     }
     if (code == 0) {
         spool_doubt_prepare(s);
-        spool_list_load(s);
+        load_lists(s, &scan);
     }
     if (code == 0 && s->cursor.more) {
         count_missing(s, &scan);
@@ -632,7 +651,7 @@ int spool_start(struct spool *s, struct err *err)
         skip_ids(s, &scan);
         adopt_all(s);
         spool_doubt_begin(s);
-        spool_drop_overtaken(s);
+        spool_drop_overtaken(s, s->cursor.guarded && !scan.cursor_lost);
     }
     if (scan.cursor_lost) {
         s->cursor.floor_max = s->next_id;
@@ -667,7 +686,7 @@ void spool_scan_again(struct spool *s)
     if (scan.disorder) {
         spool_index_sort(s->index, prefer, s);
         s->notes.some_found = true;
-        spool_drop_overtaken(s);
+        spool_drop_overtaken(s, true);
     }
     s->cursor.hides_newest &= scan.headless;
     free(found);

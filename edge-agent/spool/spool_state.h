@@ -75,15 +75,20 @@ struct spool_doubt {
 
 #define SPOOL_LEFT_BYTES 512U /* a bit in common only costs an early save */
 
+/* What has left since the last spool_save, so that a start may hold it again.
+ */
+struct spool_unsaved {
+    uint8_t hashes[SPOOL_LEFT_BYTES]; /* a bit for each */
+    uint64_t given_up; /* the lowest id that was not delivered, or 0 */
+};
+
 /* The notes on objects that were sent (spool_overtaken.c). */
 struct spool_notes {
-    struct buf tail; /* those that no full block has yet */
-    size_t saved;    /* bytes of the tail that are durable */
-    uint64_t at;     /* of the block that has them */
-    uint64_t end_id; /* all notes concern lower ids; 0: there are none */
+    struct buf pair; /* those of the last pair of blocks */
+    uint64_t at;     /* of that pair */
+    bool exist;
+    bool unread;     /* the last reading may have missed some */
     bool some_found; /* hidden objects have come to light since the start */
-    /* A bit for each hash that has left since the last spool_save. */
-    uint8_t left[SPOOL_LEFT_BYTES];
 };
 
 struct spool {
@@ -143,6 +148,7 @@ struct spool {
 
     struct spool_doubt doubt;
     struct spool_notes notes;
+    struct spool_unsaved unsaved;
     uint64_t
         again_ms; /* when spool_doubt_tick is due; 0 before its first call */
     size_t misread_count;
@@ -209,15 +215,19 @@ void spool_doubt_mark(struct spool *s, uint64_t id, bool seen);
 bool spool_is_hidden(const struct spool *s, uint64_t id);
 /* Returns the next hidden id after @id, or UINT64_MAX. */
 uint64_t spool_hidden_after(const struct spool *s, uint64_t id);
+/* Returns the id after the last hidden one that was used, or 0. */
+uint64_t spool_hidden_end(const struct spool *s);
 
 /* spool_overtaken.c */
-/* Call this when an object with the key of @hash leaves. */
-void spool_note_leaving(struct spool *s, uint32_t hash);
-/* Writes the notes that wait, if the disk takes them, or removes them all if
- * they are of no more use. */
-void spool_notes_save(struct spool *s);
-/* Call this when hidden objects may have come to light. */
-void spool_drop_overtaken(struct spool *s);
+void spool_note_leaving(struct spool *s, const struct index_entry *e,
+                        bool given_up);
+/* Returns true if a new object of @hash gets SPOOL_FLAG_FIRST. */
+bool spool_is_first(struct spool *s, uint32_t hash);
+/* Removes the notes if they are of no more use. */
+void spool_notes_remove(struct spool *s);
+/* Applies the notes, and decides which objects are unsure. Call this when
+ * hidden objects may have come to light. */
+void spool_drop_overtaken(struct spool *s, bool knows_hidden_end);
 
 /* spool_lane.c */
 /* For a start that found a damaged cursor: takes the wholes that only the lost
@@ -235,10 +245,11 @@ const struct index_entry *spool_refused_oldest(struct spool *s,
                                                uint8_t class_id);
 /* Saves the list of held ids for @cursor, if it needs one. That cursor may be
  * written only after this has succeeded. */
-int spool_list_save(struct spool *s, const struct spool_cursor *cursor,
+int spool_list_save(struct spool *s, struct spool_cursor *cursor,
                     struct err *err);
-/* For a start: removes from the sorted index what the lists show to be done. */
-void spool_list_load(struct spool *s);
+/* For a start: removes from the sorted index what the lists show to be done.
+ * Returns true if the cursor's own list was read to its end. */
+bool spool_list_load(struct spool *s);
 
 /* spool_move.c */
 /* Returns true if the objects are undamaged and fit into a new segment. */

@@ -266,8 +266,11 @@ uint64_t backlog_keys_strand(const struct device_id *id,
     while (keys.len > 0 && (at = spool_next(s, at)) != 0 &&
            at <= id->held.last_id) {
         if (key_id_is_in(key_of_object(s, at), (char *)keys.data)) {
+            struct index_entry *e = spool_index_get(spool_held(s), at);
+
             spool_refuse(s, at, why);
-            spool_index_get(spool_held(s), at)->stranded = true;
+            e->stranded = true;
+            e->unsure = false; /* or it could be released again */
             count++;
         }
     }

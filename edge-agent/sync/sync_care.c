@@ -157,6 +157,7 @@ static void report(struct flight *f)
     report_plan_sent(&f->sync->reports, clock_elapsed_ms());
     f->sync->reported = count_events(f->sync);
     buf_clear(&f->body);
+    spool_save_counts(f->sync->spool);
     put_report(f->sync, &f->body);
     r.body = f->body.data;
     r.body_len = f->body.len;

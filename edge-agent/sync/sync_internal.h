@@ -279,8 +279,9 @@ void sync_refused(struct sync *s, uint64_t id, const char *why);
 /* Reading @id has failed, for whatever reason. Sets it aside, or gives it up,
  * by the rule of spool_doubt.h. */
 void sync_unreadable(struct sync *s, uint64_t id, const struct err *why);
-/* The request of a flight is about to leave: see spool_note_sending. */
-void sync_note_sending(void *flight);
+/* The request of a flight is about to leave: see spool_note_sending. If it may
+ * not, this fails, and sets the objects aside that must wait. */
+[[nodiscard]] int sync_note_sending(void *flight, struct err *err);
 /* At the start, sets aside the objects that this store cannot open. */
 void sync_strand(struct sync *s, const struct config_list *recipients);
 /* Drops @id, and returns true, if `enroll --backlog drop` gave it up. */

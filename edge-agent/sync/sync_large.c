@@ -697,6 +697,14 @@ static void send_abort(struct flight *f)
 /* ---- steps ---- */
 
 /* The object cannot be read. If it is gone for good, so is its upload. */
+/* Leaves the place to other objects. The upload goes on later. */
+static void put_off(struct sync *s)
+{
+    (void)sync_upload_park(s);
+    sync_large_free(s);
+    sync_plan_anew(&s->plan);
+}
+
 static void drop_large(struct sync *s, int code, const struct err *why)
 {
     uint64_t id = s->large->id;
@@ -715,9 +723,7 @@ static void drop_large(struct sync *s, int code, const struct err *why)
         code == ERR_NOT_FOUND) {
         abandon(s);
     } else {
-        (void)sync_upload_park(s); /* it goes on later */
-        sync_large_free(s);
-        sync_plan_anew(&s->plan);
+        put_off(s);
     }
 }
 
@@ -732,6 +738,10 @@ void sync_large_step(struct flight *f)
 
     if (l->step == ABORT) {
         send_abort(f);
+        return;
+    }
+    if (l->must_wait) {
+        put_off(s);
         return;
     }
     code = l->id == FILE_ID

@@ -20,6 +20,7 @@
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
 #include "edge-agent/sync/sync_reference.h"
+#include "edge-agent/sync/sync_update.h"
 #include "edge-agent/sync/sync_upload.h"
 
 #define PROBE_FIRST_MS 4000
@@ -29,6 +30,10 @@
 #define STUCK_FAILURES 2         /* a busy server may ask for one pause */
 /* A smaller object costs little more than a request of its own. */
 #define ANNOUNCE_BYTES 2048
+
+#define MUST_WAIT                                                      \
+    "an older version may be in an unreadable part of the spool, and " \
+    "the device cannot record that it sends a newer one"
 
 static void plan_probe(struct sync_aside *a)
 {
@@ -129,26 +134,55 @@ void sync_unreadable(struct sync *s, uint64_t id, const struct err *why)
     sync_wake(s);
 }
 
-void sync_note_sending(void *flight)
+static int note_objects(struct sync *s, const uint64_t *ids, size_t count,
+                        struct err *err)
+{
+    if (spool_note_sending(s->spool, ids, count, !sync_update_is_on_trial(s))) {
+        return 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (spool_must_wait(s->spool, ids[i])) {
+            sync_refused(s, ids[i], MUST_WAIT);
+        }
+    }
+    return err_set(err, ERR_IO, MUST_WAIT);
+}
+
+int sync_note_sending(void *flight, struct err *err)
 {
     const struct flight *f = flight;
-    struct spool *spool = f->sync->spool;
-    const struct large *l = f->kind == FLIGHT_LARGE ? f->sync->large : NULL;
+    struct sync *s = f->sync;
+    struct large *l = f->kind == FLIGHT_LARGE ? s->large : nullptr;
 
     if (f->kind == FLIGHT_BATCH) {
-        spool_note_sending(spool, f->ids, f->count);
-    } else if (l != NULL && l->id == FILE_ID && l->step == CREATE) {
-        spool_note_file(spool, l->file.key, l->file.key_len);
-    } else if (l != NULL && l->step == COMPLETE) {
-        spool_note_sending(spool, &l->id, 1);
+        return note_objects(s, f->ids, f->count, err);
     }
+    if (l != nullptr && l->id != FILE_ID && l->step == COMPLETE) {
+        int code = note_objects(s, &l->id, 1, err);
+
+        l->must_wait = code != 0;
+        return code;
+    }
+    if (l != nullptr && l->id == FILE_ID && l->step == CREATE &&
+        !spool_note_file(s->spool, l->file.key, l->file.key_len,
+                         !sync_update_is_on_trial(s))) {
+        return err_set(err, ERR_IO, MUST_WAIT);
+    }
+    return 0;
 }
 
 void sync_strand(struct sync *s, const struct config_list *recipients)
 {
     static const char why[] = KEY_ID_MISSING;
+    uint64_t unsure = spool_refused_count(s->spool);
     uint64_t count = backlog_keys_strand(&s->id, recipients, s->spool, why);
 
+    if (unsure > 0) {
+        copy_reason(s->aside.why, SPOOL_UNSURE);
+        s->aside.events += unsure;
+        log_line(LOG_ERROR, "keeping objects that may be out of date",
+                 "objects", DECIMAL(unsure), nullptr);
+    }
     if (count > 0) {
         copy_reason(s->aside.why, why);
         s->aside.events += count;

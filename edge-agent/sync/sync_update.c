@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/intake/intake_keep.h"
+#include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/update/update_state.h"
 #include "fleet/keep_orders.h"
@@ -181,7 +182,10 @@ static void finish(struct sync *s)
     struct sync_update *u = s->update;
     struct err err = {{0}};
 
-    if (update_program_check(u->o.data, &u->state.next, &err) != 0) {
+    /* If the update fails, an agent may take over that reads no notes. */
+    if (spool_needs_notes(s->spool)) {
+        u->offered = false; /* The next report brings it here again. */
+    } else if (update_program_check(u->o.data, &u->state.next, &err) != 0) {
         discard(u);
         if (u->restarted) { /* the first time, a power cut may have torn it */
             fail(s, err.text);

@@ -55,6 +55,7 @@ struct large {
     bool flying;
     bool advanced; /* a part has arrived since it began or went on */
     bool fresh;    /* its end is told for the first time */
+    bool must_wait; /* sync_note_sending has set its object aside */
     unsigned strikes;
     struct intake_envelope *envelope;
     bool more; /* of the envelope */

@@ -358,6 +358,28 @@ def test_a_hidden_object_does_not_replace_one_whose_answer_never_came(device, si
     device.proper(sent)
 
 
+@pytest.mark.parametrize("size", [5, 400 * KIB])
+def test_without_a_note_only_a_repeated_key_waits(device, size):
+    sent = fill(device, 5, 60 * KIB) | {"inbox/002": util.blob(size), "inbox/new": util.blob(400 * KIB)}
+    device.restart(*NOWHERE)
+    for key in ("inbox/002", "inbox/new"):
+        device.put(key, sent[key])
+    device.stop()
+    device.card.fail("unreadable", "segment-00000")
+    (notes := pathlib.Path(device.data, "spool", "notes")).mkdir()  # The card has one fault at a time.
+    device.restart()
+    device.wait(lambda: "inbox/new" in device.gateway.objects)
+    assert "cannot record that it sends a newer one" in device.command("refused", "ls").stdout
+    assert device.stored().keys() == {"inbox/new"}
+    device.stop()
+    device.card.mend()
+    notes.rmdir()
+    device.start()
+    device.flush()
+    assert device.stored() == sent and len(device.gateway.objects["inbox/002"]) == 2
+    assert device.status()["damaged_objects"] == 0
+
+
 def test_a_hidden_object_is_not_overtaken_by_one_that_found_no_connection(device):
     fill(device, 1, KIB)
     device.card.fail("unreadable", "segment-00000")

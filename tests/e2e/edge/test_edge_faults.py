@@ -107,6 +107,17 @@ def test_what_a_full_device_turns_away_is_counted_and_told(make_device):
     assert [cells[c] for c in ("SHED", "REJECTED", "DAMAGED")] == ["30", "50", "0"]
 
 
+def test_a_count_that_was_reported_outlasts_a_kill(make_device):
+    d = make_device()
+    offline(d, "--max-bytes", "4MiB")
+    assert d.ask("PUT", "/sensors/" + d.key("huge"), headers={"Content-Length": str(5 << 20)})[0] == 507
+    d.flush()
+    util.eventually(lambda: shown(d, "rejected") == 1)
+    d.kill()
+    d.start()
+    assert d.status()["rejected_objects"] == 1
+
+
 def enroll(device, code, *flags):
     return device.command("enroll", "--gateway", device.url, "--code", code,
                           *flags)

@@ -15,11 +15,12 @@ import time
 
 import pytest
 
-from rig.edge import edge_device
+from rig.edge import edge_agent, edge_device
 from rig.edge import odd_server
 from rig import util
 from rig.edge.edge_agent import EDGE, GODWIT, Agent, S3Agent, enroll
 from rig.edge.odd_server import Odd
+from rig.releases.release import LAST
 
 odd = odd_server.odd  # a fixture
 KIB = 1024
@@ -225,7 +226,10 @@ def test_what_fails_or_is_refused_is_kept(tmp_path, odd):
     agent.stop()
 
 
-def test_a_restart_brings_no_older_version_back(tmp_path, odd):
+@pytest.mark.parametrize("goes_back", [False, True])  # as after a failed update
+def test_a_restart_brings_no_older_version_back(tmp_path, odd, monkeypatch, goes_back):
+    if goes_back and LAST.why_not():
+        pytest.skip(LAST.why_not())
     agent = S3Agent(tmp_path, odd, "box", ("A", "S"), "--hours", util.distant_hours())
     try:
         assert len(agent.spool()) == 72 << 10  # The cursor has room for its lists before the disk can be full.
@@ -234,6 +238,8 @@ def test_a_restart_brings_no_older_version_back(tmp_path, odd):
         agent.give("state", b"urgent", x_godwit_class="9")
         util.eventually(lambda: agent.status()["delivered_objects"] == 2)
         agent.stop()
+        if goes_back:
+            monkeypatch.setattr(edge_agent, "EDGE", LAST.program("godwit-edge"))
         agent.start()
         agent.flush()
         assert [path for path, *_ in Odd.seen] == ["/box/state", "/box/state", "/box/waits"]

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_reference.h"
+#include "edge-agent/spool/spool_refused.h"
 #include "tests/lib/spool_world.h"
 
 #define CURSOR (FILES - 1)
@@ -179,9 +180,14 @@ static uint64_t store_version(uint32_t number)
     return id;
 }
 
+static bool send(uint64_t id)
+{
+    return spool_note_sending(w->spool, &id, 1, true);
+}
+
 static void send_and_confirm(uint64_t id)
 {
-    spool_note_sending(w->spool, &id, 1);
+    assert_true(send(id));
     spool_drop(w->spool, id, SPOOL_DELIVERED);
 }
 
@@ -218,7 +224,7 @@ static void a_version_is_noted_before_its_answer_comes(void **state)
     for (size_t i = 0; i < 3; i++) {
         uint64_t id = begin_with_a_hidden_version();
 
-        spool_note_sending(w->spool, &id, 1);
+        assert_true(send(id));
         end_without_that_version(ways[i]);
     }
 }
@@ -229,10 +235,10 @@ static void a_torn_note_costs_no_earlier_one(void **state)
     for (long i = 0; i < 24; i++) {
         uint64_t id = begin_with_a_hidden_version(), other = store_version(100);
 
-        spool_note_sending(w->spool, &id, 1);
+        assert_true(send(id));
         w->sim->random += (uint64_t)i;
-        w->sim->cut_at = w->sim->calls + i % 3;
-        spool_note_sending(w->spool, &other, 1);
+        w->sim->cut_at = w->sim->calls + i % 5;
+        (void)send(other);
         end_without_that_version(cut_power);
     }
 }
@@ -247,7 +253,7 @@ static void a_note_outlasts_any_number_of_deliveries(void **state)
     for (uint32_t i = 0; i < 600; i++) {
         later[i] = store_version(100 + i);
     }
-    spool_note_sending(w->spool, later, 600);
+    assert_true(spool_note_sending(w->spool, later, 600, true));
     for (uint32_t i = 0; i < 600; i++) {
         spool_drop(w->spool, later[i], SPOOL_DELIVERED);
     }
@@ -255,22 +261,76 @@ static void a_note_outlasts_any_number_of_deliveries(void **state)
     end_without_that_version(start);
 }
 
-static void a_note_waits_in_memory_for_a_disk_that_takes_it(void **state)
+/* The disk is read-only or full, or an update is on trial. */
+static void without_a_note_only_the_first_of_a_key_is_sent(void **)
 {
-    (void)state;
-    for (int i = 0; i < 4; i++) {
-        uint64_t id = begin_with_a_hidden_version();
+    for (int i = 0; i < 3; i++) {
+        uint64_t newer, first;
 
-        w->sim->read_only = i % 2 == 0;
-        w->sim->size_max = 1;
-        send_and_confirm(id);
-        if (i >= 2) {
-            w->sim->read_only = false;
-            w->sim->size_max = 0;
-            assert_int_equal(spool_save(w->spool, NULL), 0);
-        }
-        end_without_that_version(i >= 2 ? start : tick);
+        begin();
+        newer = store_version(2);
+        first = store_version(100);
+        w->sim->read_only = i == 0;
+        w->sim->size_max = i == 1;
+        fault = (struct fault){UNREADABLE, 0, 0};
+        start();
+        assert_false(spool_note_sending(w->spool, &newer, 1, i < 2));
+        assert_false(spool_note_file(w->spool, "obj/3", 5, i < 2));
+        assert_true(spool_must_wait(w->spool, newer));
+        assert_true(spool_note_sending(w->spool, &first, 1, i < 2));
+        fault.kind = SOUND;
+        tick();
+        send_and_confirm(2);
+        assert_true(spool_note_sending(w->spool, &newer, 1, i < 2));
+        assert_int_equal(status().counters.damaged_objects, 0);
+        end();
     }
+}
+
+static bool is_stranded(uint64_t id)
+{
+    return spool_index_get(spool_held(w->spool), id)->stranded;
+}
+
+static void what_unreadable_notes_may_concern_is_not_sent(void **)
+{
+    for (uint64_t blocks = 1; blocks <= 2; blocks++) {
+        uint8_t *notes;
+
+        send_and_confirm(begin_with_a_hidden_version());
+        assert_true(spool_needs_notes(w->spool));
+        notes = w->sim->files[FILES].now;
+        notes[9] ^= 1;
+        fault = (struct fault){blocks == 2 ? UNREADABLE : SOUND, FILES, 1};
+        start();
+        assert_true(blocks == 1 ? !holds(2) : is_stranded(2));
+        assert_false(is_stranded(6)); /* it was never hidden */
+        fault.kind = SOUND;
+        tick();
+        assert_int_equal(spool_refused_count(w->spool), 0);
+        assert_false(is_stranded(1));
+        end_without_that_version(tick);
+    }
+}
+
+static void a_version_waits_until_the_older_one_is_known_to_be_given_up(void **)
+{
+    uint64_t newer;
+
+    begin();
+    newer = store_version(2);
+    spool_drop(w->spool, 2, SPOOL_DAMAGED);
+    w->sim->read_only = true;
+    assert_false(send(newer));
+    assert_true(send(3));
+    w->sim->read_only = false;
+    assert_true(send(newer));
+    for (uint64_t block = 0; block < 2; block++) {
+        fault = (struct fault){UNREADABLE, CURSOR, block};
+        start();
+        assert_false(holds(2));
+    }
+    end();
 }
 
 /* The older version appears while the request waits for its connection. */
@@ -293,7 +353,7 @@ static void a_file_that_bypasses_the_spool_is_noted(void **state)
 
     (void)state;
     spool_drop(w->spool, id, SPOOL_SHED);
-    spool_note_file(w->spool, "obj/2", 5);
+    assert_true(spool_note_file(w->spool, "obj/2", 5, true));
     end_without_that_version(start);
 }
 
@@ -303,7 +363,7 @@ static void a_delivered_version_is_not_taken_for_an_overtaken_one(void **state)
 
     (void)state;
     send_and_confirm(id);
-    spool_note_sending(w->spool, &newer, 1);
+    assert_true(send(newer));
     end_without_that_version(start);
 }
 
@@ -581,7 +641,10 @@ int main(void)
         cmocka_unit_test(a_version_is_noted_before_its_answer_comes),
         cmocka_unit_test(a_torn_note_costs_no_earlier_one),
         cmocka_unit_test(a_note_outlasts_any_number_of_deliveries),
-        cmocka_unit_test(a_note_waits_in_memory_for_a_disk_that_takes_it),
+        cmocka_unit_test(without_a_note_only_the_first_of_a_key_is_sent),
+        cmocka_unit_test(what_unreadable_notes_may_concern_is_not_sent),
+        cmocka_unit_test(
+            a_version_waits_until_the_older_one_is_known_to_be_given_up),
         cmocka_unit_test(
             a_version_that_is_under_way_is_not_followed_by_an_older_one),
         cmocka_unit_test(a_file_that_bypasses_the_spool_is_noted),

@@ -133,8 +133,7 @@ static void a_list_never_loses_an_object(void **state)
         spool_close(w->spool);
         world_open(w);
         for (uint64_t id = 1; id <= 10000; id++) {
-            assert_int_equal(holds(w, id),
-                             id % 2 == 1 || (damaged && id <= 8184));
+            assert_int_equal(holds(w, id), id % 2 == 1 || damaged);
         }
         cursor->now[8192 + 40] ^= 1;
         cursor->now[8192 + 32768 + 40] ^= 1;
@@ -311,6 +310,69 @@ static void one_damaged_block_brings_no_version_back(void **state)
     }
 }
 
+static bool may_send(struct world *w, uint64_t id)
+{
+    const struct index_entry *e = spool_index_get(spool_held(w->spool), id);
+
+    return e != nullptr && !e->stranded;
+}
+
+/* Object 1 waits beside the delivered object 2. The newer version 3 is
+ * delivered too, and with @reused its segment is used again. */
+static struct world *deliver_from_two_segments(bool reused)
+{
+    struct world *w = world_of_s3(1);
+
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_int_equal(put_small(w, id < 3 ? 5 : 9), 0);
+        assert_int_equal(id > 1 ? spool_end_segment(w->spool, nullptr) : 0, 0);
+    }
+    spool_drop(w->spool, 2, SPOOL_DELIVERED);
+    spool_drop(w->spool, 3, SPOOL_DELIVERED);
+    assert_int_equal(reused ? put_small(w, 5) : spool_save(w->spool, NULL), 0);
+    assert_int_equal(spool_commit(w->spool, nullptr), 0);
+    return w;
+}
+
+static void both_damaged_copies_bring_no_version_back(void **)
+{
+    static const size_t places[][2] = {{0, 4096}, {8192, 8192 + 32768}};
+
+    for (size_t i = 0; i < 4; i++) {
+        bool reused = i >= 2;
+        struct world *w = deliver_from_two_segments(reused);
+
+        w->sim->files[FILES - 1].now[places[i % 2][0] + 20] ^= 1;
+        w->sim->files[FILES - 1].now[places[i % 2][1] + 20] ^= 1;
+        for (int start = 0; start < 2; start++) {
+            reopen(w);
+            assert_true(holds(w, 1));
+            assert_int_equal(may_send(w, 2), !reused);
+            assert_true(may_send(w, reused ? 4 : 3));
+        }
+        world_free(w);
+    }
+}
+
+/* Without a waiting object, the segments show no gap. */
+static void a_lost_cursor_strands_nothing_in_a_plain_queue(void **)
+{
+    struct world *w = world_of_s3(1);
+
+    for (uint64_t id = 1; id <= 12; id++) {
+        assert_int_equal(put_small(w, 5), 0);
+        assert_int_equal(spool_end_segment(w->spool, nullptr), 0);
+        for (uint64_t done = 1; id >= 5 && done < id; done++) {
+            spool_drop(w->spool, done, SPOOL_DELIVERED);
+        }
+    }
+    memset(w->sim->files[FILES - 1].now, 0, FILE_SIZE);
+    reopen(w);
+    assert_true(may_send(w, 12));
+    assert_int_equal(spool_refused_count(w->spool), 0);
+    world_free(w);
+}
+
 static void without_room_for_its_list_the_cursor_waits(void **state)
 {
     struct world *w = put_versions(world_new(1, SPOOL_REFUSE, 100));
@@ -337,7 +399,7 @@ static void no_version_comes_back_after_a_file_that_bypasses_the_spool(
     struct world *w = deliver_past_a_waiting_object(1);
 
     (void)state;
-    spool_note_file(w->spool, "b/k", 3);
+    assert_true(spool_note_file(w->spool, "b/k", 3, true));
     reopen(w);
     assert_true(!holds(w, 2) && !holds(w, 3));
     world_free(w);
@@ -356,6 +418,8 @@ int main(void)
         cmocka_unit_test(
             no_version_comes_back_after_a_file_that_bypasses_the_spool),
         cmocka_unit_test(one_damaged_block_brings_no_version_back),
+        cmocka_unit_test(both_damaged_copies_bring_no_version_back),
+        cmocka_unit_test(a_lost_cursor_strands_nothing_in_a_plain_queue),
         cmocka_unit_test(without_room_for_its_list_the_cursor_waits),
     };
 
