@@ -134,6 +134,7 @@ struct s3_object {
     char *etag; /* with its quotes */
     uint64_t size;
     uint64_t time_ms;
+    struct buf headers; /* as in struct s3_version */
 };
 struct s3_page {
     struct s3_object *objects;
@@ -155,6 +156,7 @@ struct s3_list {
     /* If not NULL, the listing starts after this key. */
     const char *after;
     const char *period; /* NULL, or the header x-godwit-period (WIRE.md) */
+    bool with_metadata; /* Godwit and MinIO then give the objects' headers. */
 };
 
 int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,

@@ -171,12 +171,19 @@ void s3_page_free(struct s3_page *p)
     for (size_t i = 0; i < p->object_count; i++) {
         free(p->objects[i].key);
         free(p->objects[i].etag);
+        buf_free(&p->objects[i].headers);
     }
     names_free_each(p->prefixes, p->prefix_count);
     free(p->objects);
     free(p->prefixes);
     free(p->next);
     memset(p, 0, sizeof *p);
+}
+
+static void add_header(struct buf *headers, const char *name, const char *text)
+{
+    buf_append(headers, name, strlen(name) + 1);
+    buf_append(headers, text, strlen(text) + 1);
 }
 
 static int take_contents(struct s3_object *o, const char *leaf,
@@ -191,6 +198,8 @@ static int take_contents(struct s3_object *o, const char *leaf,
         replace(&o->etag, s3_head_quote_etag(text));
     } else if (strcmp(leaf, "/LastModified") == 0) {
         text_parse_iso8601(text, &o->time_ms);
+    } else if (text_starts(leaf, "/UserMetadata/")) {
+        add_header(&o->headers, leaf + strlen("/UserMetadata/"), text);
     }
     return 0;
 }
@@ -300,6 +309,9 @@ static int get_page(struct s3_client *c, const struct s3_list *l,
     if (l->max_keys != 0) {
         s3_query_u64(&k, "max-keys", l->max_keys);
     }
+    if (l->with_metadata) {
+        s3_query(&k, "metadata", "true");
+    }
     s3_call_header(&k, "x-godwit-period", l->period);
     rc = call_and_walk(c, &k, take_page, &listing, err);
     if (rc == 0 && !listing.is_listing) {
@@ -373,12 +385,6 @@ void s3_versions_free(struct s3_versions *v)
     memset(v, 0, sizeof *v);
 }
 
-static void add_header(struct s3_version *v, const char *name, const char *text)
-{
-    buf_append(&v->headers, name, strlen(name) + 1);
-    buf_append(&v->headers, text, strlen(text) + 1);
-}
-
 static int take_version(struct s3_version *v, const char *leaf,
                         const char *text, struct err *err)
 {
@@ -396,9 +402,9 @@ static int take_version(struct s3_version *v, const char *leaf,
     } else if (strcmp(leaf, "/LastModified") == 0) {
         text_parse_iso8601(text, &v->time_ms);
     } else if (text_starts(leaf, "/UserMetadata/")) {
-        add_header(v, leaf + strlen("/UserMetadata/"), text);
+        add_header(&v->headers, leaf + strlen("/UserMetadata/"), text);
     } else if (strcmp(leaf, "/UserTags") == 0) {
-        add_header(v, "x-amz-tagging", text);
+        add_header(&v->headers, "x-amz-tagging", text);
     }
     return 0;
 }

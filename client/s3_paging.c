@@ -210,6 +210,7 @@ void s3_paging_drop_name(const char *name, struct s3_page *page)
     if (page->object_count > 0 && strcmp(first->key, name) == 0) {
         free(first->key);
         free(first->etag);
+        buf_free(&first->headers);
         memmove(first, first + 1, --page->object_count * sizeof *first);
     }
 }

@@ -99,7 +99,9 @@ struct edge_data_budget {
 #define EDGE_GATHER_SUBJECT_MAX 64
 /* The metadata of an object of gathered readings. EDGE_SORTED_BY names the
  * rule's subject, and promises that all readings of the object have the
- * object's own value of that field, or none if the object has none. */
+ * object's own value of that field, or none if the object has none. An object
+ * of log lines has EDGE_FIRST and EDGE_LAST too, which bound its lines' times.
+ */
 #define EDGE_READINGS "readings"
 #define EDGE_FIRST "first"
 #define EDGE_LAST "last"

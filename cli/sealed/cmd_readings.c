@@ -17,7 +17,6 @@
 #include "client/s3_client.h"
 
 #define EVERY_MIN_MS 1000
-#define AHEAD_MAX_MS ((uint64_t)24 * READINGS_HOUR_MS)
 
 struct options {
     struct cli_options common;
@@ -25,7 +24,6 @@ struct options {
     char *names;
     char *since;
     char *until;
-    bool whole_hours, by_time;
     struct config_list where;
     char *output;
     bool bare;
@@ -51,19 +49,13 @@ static const struct config_row table[] = {
         "Default: the oldest reading."),
     CLI_TEXT("until", until, "TIME",
              "End before this age or time. Default: no end."),
-    CLI_FLAG("whole-hours", whole_hours,
-             "Take all of each hour that the period touches, so that no hour's "
-             "file is cut."),
-    CLI_FLAG("by-time", by_time,
-             "Let the period go by the column time, to find log lines that the "
-             "agent read late. This fetches all objects from a day before "
-             "--since."),
     CLI_LIST("where", where, "NAME=VALUE",
              "Take only readings whose device, key, member or metadata field "
              "NAME has this value. If it is repeated, all must hold."),
-    CLI_TEXT("output", output, "DIR",
-             "Keep one Parquet file for each hour in the local folder DIR, and "
-             "remove those of other hours."),
+    CLI_TEXT(
+        "output", output, "DIR",
+        "Keep one Parquet file for each hour in the local folder DIR, and "
+        "remove those of other hours. The period is widened to whole hours."),
     CLI_FLAG("bare", bare,
              "Record the columns beside the folder, so that polars can read it "
              "without a pattern."),
@@ -75,10 +67,9 @@ static const struct config_row table[] = {
              "integer, text or boolean."),
     CLI_FLAG("flatten", shape.flatten,
              "Make columns of nested members, such as ENERGY_Power."),
-    CLI_TEXT(
-        "time", shape.time, "MEMBER",
-        "Fill the column time from this member, such as "
-        "uplink_message.received_at. Periods follow it only with --by-time."),
+    CLI_TEXT("time", shape.time, "MEMBER",
+             "Fill the column time from this member, such as "
+             "uplink_message.received_at."),
     CLI_FLAG("senml", shape.senml,
              "Make a row of each record of a SenML pack, with its base fields "
              "and its time resolved."),
@@ -139,9 +130,6 @@ static const char *objection(const struct options *o)
         return o->shape.senml ? "--time and --senml exclude each other"
                               : "--time needs the name of a member";
     }
-    if (o->by_time && o->whole_hours) {
-        return "--by-time and --whole-hours exclude each other";
-    }
     if (o->every_ms > 0 && o->every_ms < EVERY_MIN_MS) {
         return "--every: the pause must be at least 1s";
     }
@@ -158,46 +146,32 @@ static int take_moment(const char *option, const char *text, uint64_t now_ms,
     return 0;
 }
 
-/* The warnings about what is left out then cover those hours too. */
-static void widen_to_hours(struct readings_source *s)
+static void widen_to_hours(struct readings_span *s)
 {
-    s->whole_hours = true;
-    s->since_ms -= s->since_ms % READINGS_HOUR_MS;
-    if (s->until_ms != UINT64_MAX && s->until_ms % READINGS_HOUR_MS != 0) {
-        s->until_ms += READINGS_HOUR_MS - s->until_ms % READINGS_HOUR_MS;
+    s->since_ms = readings_hour_of(s->since_ms);
+    if (s->until_ms != UINT64_MAX) {
+        s->until_ms = readings_hour_of(s->until_ms - 1) + READINGS_HOUR_MS;
     }
-}
-
-/* A line can be read any time after its own. It seems to be read before that if
- * its writer has the wrong time zone. */
-static void select_by_time(struct readings_job *job)
-{
-    struct readings_source *s = &job->source;
-
-    job->by_time.is_set = true;
-    job->by_time.since_ms = s->since_ms;
-    job->by_time.until_ms = s->until_ms;
-    s->since_ms = s->since_ms > AHEAD_MAX_MS ? s->since_ms - AHEAD_MAX_MS : 0;
-    s->until_ms = UINT64_MAX;
 }
 
 static int take_period(const struct options *o, struct readings_job *job,
                        struct err *err)
 {
-    struct readings_source *s = &job->source;
+    struct readings_span period = {.until_ms = UINT64_MAX};
     uint64_t now = clock_real_ms();
-    int rc = take_moment("since", o->since, now, &s->since_ms, err);
 
-    rc = rc != 0 ? rc : take_moment("until", o->until, now, &s->until_ms, err);
-    if (rc == 0 && s->since_ms >= s->until_ms) {
-        rc = err_set(err, ERR_BAD_INPUT, "--since must be before --until");
+    if (take_moment("since", o->since, now, &period.since_ms, err) != 0 ||
+        take_moment("until", o->until, now, &period.until_ms, err) != 0) {
+        return ERR_BAD_INPUT;
     }
-    if (o->whole_hours) {
-        widen_to_hours(s);
-    } else if (o->by_time) {
-        select_by_time(job);
+    if (period.since_ms >= period.until_ms) {
+        return err_set(err, ERR_BAD_INPUT, "--since must be before --until");
     }
-    return rc;
+    if (o->output != nullptr) {
+        widen_to_hours(&period);
+    }
+    job->source.period = period;
+    return 0;
 }
 
 static int take_columns(const struct options *o, struct readings_table *t,
@@ -339,13 +313,15 @@ static int check(const struct options *o, const char *place,
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
-    struct readings_job job = {.source.until_ms = UINT64_MAX,
-                               .where = o->where,
-                               .shape = o->shape,
-                               .skip_unreadable = o->skip_unreadable,
-                               .quiet = o->quiet,
-                               .json = o->common.json,
-                               .csv = is_format(o, "csv")};
+    struct readings_job job = {
+        .source = {.has_own_times = o->shape.time != nullptr || o->shape.senml,
+                   .is_for_folder = o->output != nullptr},
+        .where = o->where,
+        .shape = o->shape,
+        .skip_unreadable = o->skip_unreadable,
+        .quiet = o->quiet,
+        .json = o->common.json,
+        .csv = is_format(o, "csv")};
     struct cli_target target = {0};
     struct seal_names names;
     int rc = cli_target(argv[rest], false, &target, err);

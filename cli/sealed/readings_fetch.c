@@ -176,8 +176,7 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
         .device = s->device,
         .is_log = s->is_log,
         .time_ms = s->object->time_ms,
-        .start_ms = s->object->time_ms - s->object->time_ms % READINGS_HOUR_MS,
-        .end_ms = s->object->end_ms,
+        .reach = s->object->reach,
         .received_ms = s->object->received_ms};
     const struct buf *text = NULL;
     bool single = s->object->kind != READINGS_LINES;

@@ -35,7 +35,7 @@ struct readings_visitor {
     void *arg;
     /* If this is set, an object that cannot be opened counts as read if its
      * metadata shows that it has no reading of this period. */
-    const struct readings_source *period;
+    const struct readings_span *period;
 };
 
 /* If there are @identities, every object must be sealed, and otherwise none may

@@ -7,17 +7,19 @@
 
 #include "base/array.h"
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "cli/sealed/readings_single.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "crypto/seal/seal_name.h"
+#include "fleet/edge_policy.h"
 #include "fleet/readings_name.h"
+#include "policy/metadata.h"
 
-#define HOUR_LEN 11 /* 20261226T09 */
-#define YEAR_LEN 4
 #define HASH_LEN_MAX 64 /* SHA-256 in hexadecimal */
 /* A page after a skip usually runs on into the next folder's old objects. */
 #define KEYS_AFTER_SKIP 200
@@ -31,69 +33,25 @@ struct sighting {
     bool is_stem, was_old; /* it has names of release 0.3.0 or earlier */
 };
 
+/* What made an object that is named TIME-ID.jsonl, as its metadata shows. */
+enum maker : uint8_t {
+    MAKER_UNKNOWN, /* Another store may have lost the metadata. */
+    MAKER_RULE,
+    MAKER_OTHER, /* A device has delivered it without gathering it. */
+};
+
 struct listing {
     struct s3_client *client;
-    char *asked_stem; /* the latest for which shows_rule has asked the store */
-    bool asked_is_rule; /* the answer */
+    const struct readings_source *source;
+    char *asked_stem;       /* the latest about which the store was asked */
+    enum maker asked_maker; /* the answer */
+    char *skip_to;          /* what the latest key allows, or nullptr */
     struct readings_plan plan;
     struct readings_plan singles; /* only its objects, which are candidates */
     struct readings_stems stems;
     struct sighting *seen;
     size_t count;
 };
-
-static uint64_t hour_of(uint64_t time_ms)
-{
-    return time_ms - time_ms % READINGS_HOUR_MS;
-}
-
-/* If the name does not say, the object's arrival does, unless the device's
- * clock is ahead. An hour's error of that clock is allowed for. */
-static uint64_t reach_end(const struct readings_name *n, uint64_t received_ms)
-{
-    uint64_t end_ms = n->time_ms + READINGS_SPAN_MAX_MS;
-    uint64_t next_ms = hour_of(n->time_ms) + READINGS_HOUR_MS;
-
-    if (n->end_ms != 0) {
-        end_ms = n->end_ms;
-    } else if (received_ms >= n->time_ms &&
-               received_ms + READINGS_HOUR_MS < end_ms) {
-        end_ms = received_ms + READINGS_HOUR_MS;
-    }
-    return end_ms > next_ms ? end_ms : next_ms;
-}
-
-bool readings_object_ends_before(const struct readings_object *o,
-                                 uint64_t time_ms)
-{
-    struct readings_name n;
-
-    return readings_name_parse(o->name, &n) && n.end_ms != 0 &&
-           n.end_ms <= time_ms;
-}
-
-/* Returns the key after which a listing that has reached @key should continue,
- * or NULL if it has nothing to skip. The caller frees it. A skip stays within
- * one year's months. A longer one could pass over a folder with a name such as
- * "2/" or "2026/". */
-static char *readings_skip(const struct readings_source *s, const char *key)
-{
-    char since[TEXT_TIME_MAX];
-    uint64_t from_ms = s->since_ms > READINGS_SPAN_MAX_MS
-                           ? hour_of(s->since_ms - READINGS_SPAN_MAX_MS - 1)
-                           : 0;
-    struct readings_name n;
-
-    if (s->names != NULL || !readings_name_parse(key, &n) ||
-        (n.time_ms >= from_ms && hour_of(n.time_ms) < s->until_ms)) {
-        return NULL;
-    }
-    text_basic8601(from_ms, since);
-    if (n.time_ms < from_ms && memcmp(key + n.stem_len, since, YEAR_LEN) == 0) {
-        return mem_printf("%.*s%.*s", (int)n.stem_len, key, HOUR_LEN, since);
-    }
-    return mem_printf("%.*s1232", (int)n.stem_len + YEAR_LEN, key);
-}
 
 /* ---- readings that earlier agents left out ---- */
 
@@ -146,46 +104,89 @@ static void find_strays(struct listing *l)
 
 /* ---- listing ---- */
 
-static void add(struct readings_plan *p, const struct s3_object *listed,
-                const char *name, const struct readings_name *n,
+/* Returns nullptr if the listing does not show that header of the object. */
+static const char *listed_header(const struct s3_object *o, const char *wanted)
+{
+    for (size_t at = 0; at < o->headers.len;) {
+        const char *name = (const char *)o->headers.data + at;
+        const char *value = name + strlen(name) + 1;
+        if (text_ieq(name, wanted)) {
+            return value;
+        }
+        at += strlen(name) + strlen(value) + 2;
+    }
+    return nullptr;
+}
+
+/* Takes the bounds of the object's times from two fields of its metadata. */
+static struct readings_clue bounds_in(const struct listing *l,
+                                      const struct s3_object *listed,
+                                      const char *first_field,
+                                      const char *last_field)
+{
+    const char *first = listed_header(listed, first_field);
+    const char *last = listed_header(listed, last_field);
+    struct readings_clue clue = {};
+
+    clue.has_bounds = !l->source->has_own_times && first != nullptr &&
+                      last != nullptr &&
+                      text_parse_rfc3339(first, &clue.first_ms) &&
+                      text_parse_rfc3339(last, &clue.last_ms);
+    return clue;
+}
+
+static uint64_t hour_for(const struct readings_source *s, uint64_t time_ms)
+{
+    CHECK(s->period.since_ms < s->period.until_ms);
+    if (s->is_for_folder) {
+        time_ms = larger_u64(time_ms, s->period.since_ms);
+        time_ms = smaller_u64(time_ms, s->period.until_ms - 1);
+    }
+    return readings_hour_of(time_ms);
+}
+
+/* Adds the object to @p if it reaches into the period. */
+static void add(const struct listing *l, struct readings_plan *p,
+                const struct s3_object *listed, const char *name,
+                const struct readings_name *n, const struct readings_clue *clue,
                 enum readings_kind kind)
 {
     const char *etag = listed->etag != NULL ? listed->etag : "";
-    struct readings_object o = {.key = mem_strdup(listed->key),
-                                .time_ms = n->time_ms,
-                                .end_ms = reach_end(n, listed->time_ms),
-                                .received_ms = listed->time_ms,
-                                .size = listed->size,
-                                .tag = n->tag,
-                                .kind = kind};
+    struct readings_object o = {
+        .time_ms = n->time_ms,
+        .taken_by_ms = readings_taken_by(n, listed->time_ms),
+        .hour_ms = hour_for(l->source, n->time_ms),
+        .reach = readings_reach(n, listed->time_ms, clue),
+        .received_ms = listed->time_ms,
+        .size = listed->size,
+        .tag = n->tag,
+        .kind = kind};
 
+    if (!readings_spans_overlap(o.reach, l->source->period)) {
+        return;
+    }
+    o.key = mem_strdup(listed->key);
     o.name = name == listed->key ? o.key : mem_strdup(name);
     digest_of(DIGEST_XXHASH128, etag, strlen(etag), o.etag);
     p->objects = array_grow(p->objects, p->count, sizeof o);
     p->objects[p->count++] = o;
 }
 
-static bool is_selected(const struct readings_source *s,
-                        const struct readings_name *n, uint64_t received_ms)
+static void take_single(struct listing *l, const struct s3_object *listed,
+                        const char *name)
 {
-    uint64_t hour_ms = hour_of(n->time_ms);
-    uint64_t end_ms =
-        s->whole_hours ? hour_ms + READINGS_HOUR_MS : reach_end(n, received_ms);
-
-    return hour_ms < s->until_ms && end_ms > s->since_ms;
-}
-
-static void take_single(struct listing *l, const struct readings_source *s,
-                        const struct s3_object *listed, const char *name)
-{
+    static const char field[] = METADATA_HEADER METADATA_OWN "device-time";
     struct readings_name n = {.time_ms = listed->time_ms,
                               .end_ms = listed->time_ms + 1};
     bool is_message = readings_name_parse_message(name, &n);
+    struct readings_clue clue = bounds_in(l, listed, field, field);
+    /* An object whose metadata has no device's time is no reading. */
+    bool has_no_time = listed->headers.len > 0 && !clue.has_bounds;
 
+    clue.is_gathered = !l->source->has_own_times && (is_message || has_no_time);
     if ((is_message || readings_single_may_have(listed->size)) &&
-        is_selected(s, &n, listed->time_ms) &&
         l->singles.count < SIGHTINGS_MAX) {
-        add(&l->singles, listed, name, &n,
+        add(l, &l->singles, listed, name, &n, &clue,
             is_message ? READINGS_MESSAGE : READINGS_PUT);
     }
 }
@@ -220,78 +221,100 @@ static bool is_sealed(const struct readings_source *s, const char *key)
     return sealed;
 }
 
-/* Returns false if a device has delivered @key without gathering it. Another
- * store may have lost all metadata, so an object without any may be gathered.
- */
-static bool may_be_gathered(struct s3_client *c, const char *bucket,
-                            const char *key)
+static enum maker maker_from(const char *count, const char *device)
 {
-    struct s3_info info;
-    struct err err = {{0}};
-    bool may_be;
-
-    if (s3_client_head_object(c, bucket, key, &info, &err) != 0) {
-        return true;
+    if (count != nullptr) {
+        return MAKER_RULE;
     }
-    may_be =
-        http_response_header(&info.response, "x-amz-meta-godwit-device") ==
-            NULL ||
-        http_response_header(&info.response, "x-amz-meta-readings") != NULL;
-    s3_info_free(&info);
-    return may_be;
+    return device != nullptr ? MAKER_OTHER : MAKER_UNKNOWN;
 }
 
-/* Returns true if the object shows that a gather rule covers its stem. Other
- * programs name their files as release 0.3.0 did, so the store is asked about
- * one such object of each stem. */
-static bool shows_rule(struct listing *l, const char *bucket, const char *key,
+/* If the listing has no metadata, the store is asked about one object of each
+ * stem. Should that fail, the objects are fetched, and their errors count. */
+static enum maker maker_of(struct listing *l, const struct s3_object *listed,
+                           const char *name, size_t stem_len)
+{
+    static const char count[] = METADATA_HEADER EDGE_READINGS;
+    static const char device[] = METADATA_HEADER METADATA_OWN "device";
+    struct s3_info info;
+    struct err err = {};
+
+    if (listed->headers.len > 0) {
+        return maker_from(listed_header(listed, count),
+                          listed_header(listed, device));
+    }
+    if (l->asked_stem != nullptr && strlen(l->asked_stem) == stem_len &&
+        text_starts(name, l->asked_stem)) {
+        return l->asked_maker;
+    }
+    free(l->asked_stem);
+    l->asked_stem = mem_strndup(name, stem_len);
+    l->asked_maker = MAKER_UNKNOWN;
+    if (s3_client_head_object(l->client, l->source->bucket, listed->key, &info,
+                              &err) == 0) {
+        l->asked_maker =
+            maker_from(http_response_header(&info.response, count),
+                       http_response_header(&info.response, device));
+        s3_info_free(&info);
+    }
+    return l->asked_maker;
+}
+
+/* Returns true if metadata can spare the command some objects. */
+static bool wants_clues(const struct readings_source *s)
+{
+    return !s->has_own_times &&
+           (s->period.since_ms > 0 || s->period.until_ms < UINT64_MAX);
+}
+
+static void take_lines(struct listing *l, const struct s3_object *listed,
                        const char *name, const struct readings_name *n)
 {
-    if (n->end_ms != 0) {
-        return true;
+    const struct readings_source *s = l->source;
+    bool old = n->end_ms == 0;
+    struct readings_clue clue = {};
+
+    /* Other programs name their files as release 0.3.0 did. */
+    if (!old || (readings_name_has_agent_id(name) &&
+                 maker_of(l, listed, name, n->stem_len) != MAKER_OTHER)) {
+        see(l, (struct sighting){mem_strndup(name, n->stem_len),
+                                 old ? UINT64_MAX : n->time_ms, true, old});
+        readings_stems_add(&l->stems, name, n, listed->time_ms);
     }
-    if (!readings_name_has_agent_id(name)) {
-        return false;
+    if (wants_clues(s) && !old) {
+        clue = bounds_in(l, listed, METADATA_HEADER EDGE_FIRST,
+                         METADATA_HEADER EDGE_LAST);
+        clue.is_gathered = maker_of(l, listed, name, n->stem_len) == MAKER_RULE;
     }
-    if (l->asked_stem == NULL || strlen(l->asked_stem) != n->stem_len ||
-        !text_starts(name, l->asked_stem)) {
-        free(l->asked_stem);
-        l->asked_stem = mem_strndup(name, n->stem_len);
-        l->asked_is_rule = may_be_gathered(l->client, bucket, key);
+    add(l, &l->plan, listed, name, n, &clue, READINGS_LINES);
+    if (s->names == nullptr) {
+        l->skip_to = readings_skip(s->period, name, n, clue.is_gathered);
     }
-    return l->asked_is_rule;
 }
 
-static void take(struct listing *l, const struct readings_source *s,
-                 const struct s3_object *listed)
+static void take(struct listing *l, const struct s3_object *listed)
 {
+    const struct readings_source *s = l->source;
     size_t len = strlen(listed->key);
     const char *name = listed->key;
     struct readings_plan *p = &l->plan;
     struct buf plain = {0};
     struct readings_name n;
 
+    free(l->skip_to);
+    l->skip_to = nullptr;
     if (s->names != NULL &&
         seal_name_open(s->names, listed->key, len, &plain, NULL) == 0 &&
         plain.len > 0) {
         name = (const char *)plain.data;
     }
     if (readings_name_parse(name, &n)) {
-        bool old = n.end_ms == 0;
-        if (shows_rule(l, s->bucket, listed->key, name, &n)) {
-            see(l, (struct sighting){mem_strndup(name, n.stem_len),
-                                     old ? UINT64_MAX : n.time_ms, true, old});
-            readings_stems_add(&l->stems, name, &n, listed->time_ms);
-        }
-        if (is_selected(s, &n, listed->time_ms)) {
-            add(p, listed, name, &n, READINGS_LINES);
-        }
+        take_lines(l, listed, name, &n);
     } else {
-        take_single(l, s, listed, name);
+        take_single(l, listed, name);
         p->others++;
         p->other_sealed += name == listed->key && is_sealed(s, name);
-        if (listed->size > 0 && listed->time_ms >= s->since_ms &&
-            listed->time_ms < s->until_ms) {
+        if (listed->size > 0 && readings_span_has(s->period, listed->time_ms)) {
             see(l,
                 (struct sighting){.name = mem_strdup(name), listed->time_ms});
         }
@@ -316,16 +339,23 @@ static int list(struct s3_client *c, const struct readings_source *s,
                 struct listing *found, struct err *err)
 {
     char *token = NULL, *after = NULL, span[48], *period = span;
+    struct readings_span taken = s->period;
     int rc;
 
-    snprintf(span, sizeof span, "%" PRIu64 " %" PRIu64, s->since_ms,
-             s->until_ms - 1);
+    /* The store knows when a device took what a restore has undone. */
+    if (s->has_own_times) {
+        taken.since_ms -= smaller_u64(taken.since_ms, READINGS_AHEAD_MAX_MS);
+        taken.until_ms = UINT64_MAX;
+    }
+    snprintf(span, sizeof span, "%" PRIu64 " %" PRIu64, taken.since_ms,
+             taken.until_ms - 1);
     do {
         struct s3_list l = {.bucket = s->bucket,
                             .prefix = s->prefix,
                             .token = token,
                             .after = after,
                             .period = period,
+                            .with_metadata = wants_clues(s),
                             .max_keys = after != NULL ? KEYS_AFTER_SKIP : 0};
         struct s3_page page;
         rc = list_page(c, &l, &page, err);
@@ -339,7 +369,7 @@ static int list(struct s3_client *c, const struct readings_source *s,
             memcpy(found->plan.undone, page.undone, sizeof page.undone);
         }
         for (size_t i = 0; i < page.object_count; i++) {
-            take(found, s, &page.objects[i]);
+            take(found, &page.objects[i]);
         }
         if (found->plan.count > READINGS_OBJECTS_MAX) {
             rc = err_set(err, ERR_LIMIT,
@@ -347,10 +377,8 @@ static int list(struct s3_client *c, const struct readings_source *s,
                          "period or a longer prefix",
                          READINGS_OBJECTS_MAX);
         } else if (page.next != NULL) {
-            if (page.object_count > 0) {
-                after =
-                    readings_skip(s, page.objects[page.object_count - 1].key);
-            }
+            after = found->skip_to;
+            found->skip_to = nullptr;
             token = after == NULL ? mem_strdup(page.next) : NULL;
         }
         s3_page_free(&page);
@@ -367,10 +395,9 @@ static void free_object(const struct readings_object *o)
 static int by_hour_and_name(const void *a, const void *b)
 {
     const struct readings_object *x = a, *y = b;
-    uint64_t first = hour_of(x->time_ms), second = hour_of(y->time_ms);
 
-    if (first != second) {
-        return first < second ? -1 : 1;
+    if (x->hour_ms != y->hour_ms) {
+        return x->hour_ms < y->hour_ms ? -1 : 1;
     }
     return strcmp(x->name, y->name);
 }
@@ -393,7 +420,8 @@ static void drop_repeats(struct readings_plan *p)
     qsort(p->objects, p->count, sizeof *p->objects, by_tag);
     for (size_t i = 1; i < p->count; i++) {
         struct readings_object *o = &p->objects[i], *k = &p->objects[kept - 1];
-        if (o->tag != 0 && o->time_ms >= k->time_ms && o->time_ms < k->end_ms &&
+        if (o->tag != 0 && o->time_ms >= k->time_ms &&
+            o->time_ms < k->taken_by_ms &&
             ((o->tag % 2 == 1 && k->tag == o->tag - 1) ||
              !strcmp(strrchr(o->name, '-'), strrchr(k->name, '-')))) {
             free_object(o);
@@ -447,10 +475,10 @@ static void group(struct readings_plan *p)
     }
     for (size_t i = 0; i < p->count; i++) {
         const struct readings_object *o = &p->objects[i];
-        if (hour == NULL || hour->start_ms != hour_of(o->time_ms)) {
+        if (hour == NULL || hour->start_ms != o->hour_ms) {
             p->hours = array_grow(p->hours, p->hour_count, sizeof *hour);
             hour = &p->hours[p->hour_count++];
-            *hour = (struct readings_hour){hour_of(o->time_ms), o, 0, 0};
+            *hour = (struct readings_hour){o->hour_ms, o, 0, 0};
         }
         hour->count++;
         hour->bytes += o->size;
@@ -460,10 +488,11 @@ static void group(struct readings_plan *p)
 int readings_plan_make(struct s3_client *c, const struct readings_source *s,
                        struct readings_plan *out, struct err *err)
 {
-    struct listing l = {.client = c};
+    struct listing l = {.client = c, .source = s};
     int rc = list(c, s, &l, err);
 
     free(l.asked_stem);
+    free(l.skip_to);
     find_strays(&l);
     if (l.plan.count > 0) {
         drop_repeats(&l.plan);

@@ -1,10 +1,7 @@
 /* readings_plan.h: finds the objects of readings, and groups them by hour.
  *
  * An object belongs to the hour in its name (fleet/readings_name.h), but its
- * readings may be later. Its reach is the time in which they count for a
- * period; one with another time counts at that of the name. The reach follows
- * from the listing alone, so exactly one of several adjacent periods takes each
- * reading.
+ * readings may have other times (readings_search.h).
  *
  * Threads: a finished plan is immutable.
  */
@@ -15,12 +12,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cli/sealed/readings_search.h"
+
 struct err;
 struct s3_client;
 struct seal_names;
 
-#define READINGS_HOUR_MS 3600000u
-/* Bounds a plan at about 1.5 GiB. It is a week of a thousand devices that each
+/* Bounds a plan at about 1.7 GiB. It is a week of a thousand devices that each
  * deliver every minute. */
 #define READINGS_OBJECTS_MAX 10100000
 
@@ -28,12 +26,10 @@ struct readings_source {
     const char *bucket;
     const char *prefix;             /* as the store knows it */
     const struct seal_names *names; /* NULL unless names are sealed */
-    /* Selects the objects that reach into this period, which excludes its end.
-     */
-    uint64_t since_ms, until_ms;
-    /* Selects instead all objects of the hours that overlap the period, with
-     * all their readings. */
-    bool whole_hours;
+    struct readings_span period;    /* selects the objects that reach into it */
+    bool has_own_times; /* The rows get their times from their content. */
+    /* An object of an hour outside the period joins the nearest hour inside. */
+    bool is_for_folder;
 };
 
 enum readings_kind {
@@ -48,7 +44,8 @@ struct readings_object {
     char *key;  /* as the store knows it */
     char *name; /* the plain key; it is @key unless names are sealed */
     uint64_t time_ms, received_ms, size, tag;
-    uint64_t end_ms;  /* of its reach, which begins with its hour */
+    uint64_t taken_by_ms, hour_ms;
+    struct readings_span reach;
     uint8_t etag[16]; /* a hash of the ETag */
     enum readings_kind kind;
     struct {
@@ -92,11 +89,6 @@ struct readings_plan {
     struct readings_count doubted;
     char undone[64]; /* as in struct s3_page */
 };
-
-/* Returns true if the name of @o says that its agent had taken all its lines
- * before @time_ms. */
-bool readings_object_ends_before(const struct readings_object *o,
-                                 uint64_t time_ms);
 
 /* Returns ERR_LIMIT for more than READINGS_OBJECTS_MAX objects. */
 int readings_plan_make(struct s3_client *c, const struct readings_source *s,

@@ -24,6 +24,16 @@
 
 /* ---- numbers and times ---- */
 
+bool reading_is_number(const char *text)
+{
+    char *end;
+
+    (void)strtod(text, &end);
+    /* strtod also takes words, hexadecimal digits and line breaks. */
+    return end != text && end[strspn(end, " ")] == '\0' &&
+           text[strspn(text, "0123456789+-.eE ")] == '\0';
+}
+
 bool reading_integer(const char *text, int64_t *out)
 {
     char *end;
@@ -55,6 +65,12 @@ static bool take_time(struct reading *r, const struct json_node *m)
     return strcmp(m->name, "time") == 0 && m->kind == JSON_STRING &&
            text_parse_rfc3339(m->text, &r->time_ms) &&
            strlen(m->text) <= TIME_LEN && strpbrk(m->text, " tz") == nullptr;
+}
+
+uint64_t reading_period_ms(const struct reading *r)
+{
+    return readings_span_has(r->origin->reach, r->time_ms) ? r->time_ms
+                                                           : r->origin->time_ms;
 }
 
 /* ---- one line ---- */
@@ -165,9 +181,8 @@ static struct json_tree *wrap(const char *line, size_t len, struct buf *json)
 }
 
 /* @r has what the object says of all its readings. */
-static int take_line(struct reading r, const struct reading_origin *origin,
-                     const char *line, size_t len, reading_sink_f sink,
-                     void *arg, struct err *err)
+static int take_line(struct reading r, const char *line, size_t len,
+                     reading_sink_f sink, void *arg, struct err *err)
 {
     struct buf wrapped = {0};
     struct json_tree *tree;
@@ -179,13 +194,9 @@ static int take_line(struct reading r, const struct reading_origin *origin,
             0) {
         tree = wrap(line, len, &wrapped);
     }
-    if (origin->is_log || !take_gathered(&r, json_tree_root(tree))) {
-        r.is_logged = true;
+    if (r.origin->is_log || !take_gathered(&r, json_tree_root(tree))) {
         take_logged(&r, json_tree_root(tree));
     }
-    r.period_ms = r.time_ms >= origin->start_ms && r.time_ms < origin->end_ms
-                      ? r.time_ms
-                      : origin->time_ms;
     rc = sink(arg, &r, err);
     for (size_t i = 0; i < r.count; i++) {
         if (r.members[i].field != NULL) {
@@ -228,6 +239,7 @@ int readings_parse(const struct reading_origin *origin, const void *text,
 {
     struct buf source = {0}, device = {0};
     struct reading r = {.time_ms = origin->time_ms,
+                        .origin = origin,
                         .received_ms = origin->received_ms,
                         .key = source_of(origin->name, &source)};
     int rc = 0;
@@ -240,7 +252,7 @@ int readings_parse(const struct reading_origin *origin, const void *text,
         const char *end = memchr(line, '\n', len - at);
         n = end != NULL ? (size_t)(end - line) : len - at;
         if (n > 0) {
-            rc = take_line(r, origin, line, n, sink, arg, err);
+            rc = take_line(r, line, n, sink, arg, err);
         }
     }
     buf_free(&source);
@@ -293,17 +305,13 @@ static bool equals(const struct json_node *value, const char *wanted)
            memcmp(value->raw, wanted, value->raw_len) == 0;
 }
 
-bool reading_where_names_column(const char *condition)
-{
-    return text_starts(condition, "device=") || text_starts(condition, "key=");
-}
-
 static bool holds(const struct reading *r, const char *condition)
 {
     size_t len = strcspn(condition, "=");
     const char *wanted = condition + len + 1;
     const char *fixed = is_named("key", condition, len) ? r->key : r->device;
-    bool names_column = reading_where_names_column(condition);
+    bool names_column =
+        is_named("key", condition, len) || is_named("device", condition, len);
 
     if (names_column && fixed != NULL && strcmp(fixed, wanted) == 0) {
         return true;

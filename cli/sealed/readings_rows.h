@@ -12,6 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cli/sealed/readings_search.h"
+
 struct config_list;
 struct err;
 struct json_node;
@@ -22,7 +24,7 @@ struct reading_origin {
     const char *device; /* NULL if the store has not recorded it */
     bool is_log;        /* it is known not to come from a gather rule */
     uint64_t time_ms, received_ms;
-    uint64_t start_ms, end_ms; /* its reach (readings_plan.h) */
+    struct readings_span reach;
 };
 
 struct reading_member {
@@ -34,12 +36,11 @@ struct reading_member {
 /* All its strings are UTF-8, and the members' names are distinct. */
 struct reading {
     uint64_t time_ms, received_ms;
-    uint64_t period_ms; /* the time by which periods take it */
+    const struct reading_origin *origin;
     const char *device; /* or NULL */
     const char *key;
     const struct json_node *value; /* its content, if that is JSON */
     bool left_out;  /* its line stands for a content that was too large */
-    bool is_logged; /* no gather rule wrote its line */
     struct reading_member *members;
     size_t count;
 };
@@ -52,10 +53,14 @@ typedef int (*reading_sink_f)(void *arg, const struct reading *r,
 int readings_parse(const struct reading_origin *origin, const void *text,
                    size_t len, reading_sink_f sink, void *arg, struct err *err);
 
+/* Returns the time by which periods take @r (readings_search.h). */
+[[nodiscard]] uint64_t reading_period_ms(const struct reading *r);
 void reading_add(struct reading *r, const char *name,
                  const struct json_node *value, const char *field);
 bool reading_has(const struct reading *r, const char *name);
 
+/* Returns true if @text is a decimal number, as printf writes them. */
+[[nodiscard]] bool reading_is_number(const char *text);
 /* These return false unless the type can hold the JSON number @text. A fraction
  * may be rounded, but an integer may not. */
 bool reading_double(const char *text, double *out);
@@ -63,9 +68,6 @@ bool reading_integer(const char *text, int64_t *out);
 
 /* Returns ERR_BAD_INPUT unless every condition has the form NAME=VALUE. */
 int reading_check_where(const struct config_list *where, struct err *err);
-/* Returns true if @condition tests a fixed column, and so holds if either that
- * or a member of its name has the value. */
-bool reading_where_names_column(const char *condition);
 /* Returns true if all the conditions hold, or may hold for what is left out. */
 bool reading_matches(const struct reading *r, const struct config_list *where);
 

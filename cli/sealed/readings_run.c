@@ -23,7 +23,7 @@
 #include "crypto/seal/seal_key.h"
 
 /* Raise it when the same objects give other rows, so that files are rebuilt. */
-#define ROWS_VERSION 1
+#define ROWS_VERSION 2
 #define PRINT_BYTES ((size_t)64 << 10) /* collected for one write */
 #define SKIPS_NAMED 10
 /* Columns are final once the survey has seen so many readings, or so many hours
@@ -35,8 +35,8 @@
 struct omitted {
     uint64_t objects;  /* that are unreadable */
     uint64_t readings; /* that were too large for a line */
-    /* Those of the @objects that no rule has gathered. Nothing shows that they
-     * are readings, so they fail no hour. */
+    /* Those of the @objects that no rule has gathered. They may be files, so
+     * they fail the run, but cost no hour its file. */
     uint64_t singles;
 };
 
@@ -68,7 +68,6 @@ struct run {
     bool has_wrong_names; /* the key of --names opens nothing in the bucket */
     uint64_t readings, untimed, written, current, removed, failed;
     struct omitted omitted;
-    bool has_logs, has_other_times;       /* than the period's */
     struct readings_count doubted, taken; /* see enum readings_outcome */
 };
 
@@ -108,23 +107,22 @@ static void digest_piece(struct digest *d, struct buf *piece)
 static void put_cuts(const struct readings_source *s,
                      const struct readings_hour *hour, struct json_writer *w)
 {
-    if (s->whole_hours) {
-        return;
-    }
-    if (s->since_ms > hour->start_ms) {
-        json_write_u64(w, "since", s->since_ms);
-    }
+    bool cuts_start = false, cuts_end = false;
+
     for (size_t i = 0; i < hour->count; i++) {
-        if (s->until_ms < hour->objects[i].end_ms) {
-            json_write_u64(w, "until", s->until_ms);
-            break;
-        }
+        cuts_start |= hour->objects[i].reach.since_ms < s->period.since_ms;
+        cuts_end |= hour->objects[i].reach.until_ms > s->period.until_ms;
+    }
+    if (cuts_start) {
+        json_write_u64(w, "since", s->period.since_ms);
+    }
+    if (cuts_end) {
+        json_write_u64(w, "until", s->period.until_ms);
     }
 }
 
 /* The mark of a file that omits objects also depends on the keys, so
- * that a new key gets its chance. What is not used is left out of the mark, so
- * that the files of earlier releases stay current. */
+ * that a new key gets its chance. */
 static void make_mark(const struct readings_job *job,
                       const struct readings_hour *hour, bool sealed,
                       const struct omitted *omitted,
@@ -140,33 +138,15 @@ static void make_mark(const struct readings_job *job,
     json_write_bool(&w, "sealed", sealed);
     readings_table_write(&job->table, &w);
     put_cuts(&job->source, hour, &w);
-    if (job->by_time.is_set) {
-        json_write_textf(&w, "by_time", "%" PRIu64 " %" PRIu64,
-                         job->by_time.since_ms, job->by_time.until_ms);
-    }
-    if (job->folder->shape[0] != '\0') {
-        json_write_text(&w, "shape", job->folder->shape);
-    }
-    /* Earlier releases dropped lone base sums and invalid times. */
-    if (job->shape.senml) {
-        json_write_bool(&w, "all_fields", true);
-    }
+    json_write_text(&w, "shape", job->folder->shape);
     if (job->shape.time != NULL) {
         tzset();
         json_write_textf(&w, "time", "%s %s %ld", job->shape.time, tzname[1],
                          timezone);
-        /* Earlier releases found no member that has a dot in its name. */
-        if (strchr(job->shape.time, '.') != NULL) {
-            json_write_bool(&w, "dotted", true);
-        }
     }
     json_write_array(&w, "where");
     for (size_t i = 0; i < job->where.count; i++) {
         json_write_text(&w, NULL, job->where.items[i]);
-        /* Earlier releases tested only the column, and so gave fewer rows. */
-        if (reading_where_names_column(job->where.items[i])) {
-            json_write_text(&w, NULL, "or member");
-        }
     }
     json_write_finish(&w);
     for (size_t i = 0; omitted->objects > 0 && i < job->identities.count; i++) {
@@ -182,13 +162,8 @@ static void make_mark(const struct readings_job *job,
         digest_piece(&d, &b);
     }
     text_hex(sum, digest_final(&d, sum), mark);
-    buf_printf(&b, "%s skipped %" PRIu64, mark, omitted->objects);
-    if (omitted->readings > 0 || omitted->singles > 0) {
-        buf_printf(&b, " %" PRIu64, omitted->readings);
-    }
-    if (omitted->singles > 0) {
-        buf_printf(&b, " %" PRIu64, omitted->singles);
-    }
+    buf_printf(&b, "%s skipped %" PRIu64 " %" PRIu64 " %" PRIu64, mark,
+               omitted->objects, omitted->readings, omitted->singles);
     snprintf(mark, PARQUET_MARK_SIZE, "%s", (const char *)b.data);
     buf_free(&b);
 }
@@ -205,7 +180,7 @@ static bool is_current(const struct readings_job *job,
     if (job->folder == NULL ||
         !readings_folder_mark(job->folder, hour->start_ms, has) ||
         sscanf(has, "%*s skipped %19" SCNu64 " %19" SCNu64 " %19" SCNu64,
-               &omitted->objects, &omitted->readings, &omitted->singles) < 1 ||
+               &omitted->objects, &omitted->readings, &omitted->singles) != 3 ||
         ((omitted->objects > omitted->singles || omitted->readings > 0) &&
          !job->skip_unreadable)) {
         return false;
@@ -216,25 +191,19 @@ static bool is_current(const struct readings_job *job,
 
 /* ---- reading an hour ---- */
 
-static bool is_within(uint64_t time_ms, uint64_t since_ms, uint64_t until_ms)
-{
-    return time_ms >= since_ms && time_ms < until_ms;
-}
-
 static int take_shaped(void *arg, const struct reading *r, struct err *err)
 {
     struct run *run = arg;
     const struct readings_job *job = run->job;
     char time[TEXT_TIME_MAX];
 
+    /* Nobody knows the own time of a reading that its line lacks. */
     if (!reading_matches(r, &job->where) ||
-        (job->by_time.is_set && !is_within(r->time_ms, job->by_time.since_ms,
-                                           job->by_time.until_ms))) {
+        !(readings_span_has(job->source.period, reading_period_ms(r)) ||
+          (r->left_out && job->source.has_own_times))) {
         return 0;
     }
     if (!r->left_out) {
-        run->has_other_times |=
-            !is_within(r->time_ms, job->source.since_ms, job->source.until_ms);
         run->hour_readings++;
         return run->sink(run, r, err);
     }
@@ -254,30 +223,14 @@ static int take_reading(void *arg, const struct reading *r, struct err *err)
     struct run *run = arg;
     const struct readings_job *job = run->job;
     uint64_t before = run->hour_readings, untimed = 0;
-    int rc;
+    int rc =
+        readings_shape_apply(&job->shape, r, &untimed, take_shaped, run, err);
 
-    run->has_logs |= r->is_logged;
-    if (!job->source.whole_hours &&
-        !is_within(r->period_ms, job->source.since_ms, job->source.until_ms)) {
-        return 0;
-    }
-    rc = readings_shape_apply(&job->shape, r, &untimed, take_shaped, run, err);
-    /* --by-time may have left it out just because it lacks its time. */
-    if (run->hour_readings > before ||
-        (job->by_time.is_set && reading_matches(r, &job->where))) {
+    /* The period may have left it out just because it lacks its time. */
+    if (run->hour_readings > before || reading_matches(r, &job->where)) {
         run->untimed += untimed;
     }
     return rc;
-}
-
-/* Such an object is fetched only in case its lines' own times are ahead. */
-static bool is_earlier(const struct readings_job *job,
-                       const struct readings_object *o)
-{
-    return !job->source.whole_hours &&
-           readings_object_ends_before(o, job->by_time.is_set
-                                              ? job->by_time.since_ms
-                                              : job->source.since_ms);
 }
 
 static bool stops_hour(const struct readings_job *job,
@@ -290,16 +243,16 @@ static bool stops_hour(const struct readings_job *job,
     if (outcome != READINGS_UNREADABLE) {
         return outcome == READINGS_FAILED || outcome == READINGS_DENIED;
     }
-    return !job->skip_unreadable && !is_earlier(job, o);
+    return !job->skip_unreadable;
 }
 
 /* Only an object with readings of the period may fail its hour. With
  * --skip-unreadable none does, and each is counted. */
-static const struct readings_source *strict_period(
-    const struct readings_job *job)
+static const struct readings_span *strict_period(const struct readings_job *job)
 {
-    return job->source.whole_hours || job->skip_unreadable ? NULL
-                                                           : &job->source;
+    return job->source.has_own_times || job->skip_unreadable
+               ? nullptr
+               : &job->source.period;
 }
 
 static int after_object(void *arg, const struct readings_object *o,
@@ -347,14 +300,6 @@ static int read_hour(struct run *run, const struct readings_hour *hour,
     return readings_fetch(run->fetcher, hour, &v, err);
 }
 
-/* An hour that may be outside the period gets a file only if it has rows. */
-static bool is_needless(const struct run *run, const struct readings_hour *hour)
-{
-    return run->hour_readings == 0 &&
-           (run->job->by_time.is_set ||
-            hour->start_ms + READINGS_HOUR_MS <= run->job->source.since_ms);
-}
-
 static void count_hour(struct run *run, const struct readings_hour *hour,
                        int rc, const struct err *err)
 {
@@ -366,7 +311,7 @@ static void count_hour(struct run *run, const struct readings_hour *hour,
         run->failed++;
         return;
     }
-    run->written += !is_needless(run, hour);
+    run->written++;
     run->readings += run->hour_readings;
     add_omitted(&run->omitted, &run->hour_omitted);
 }
@@ -476,7 +421,7 @@ static int write_hour(struct run *run, const struct readings_hour *hour,
     }
     rc = rc != 0 ? rc : parquet_finish(run->file, mark, err);
     parquet_free(run->file);
-    if (rc != 0 || is_needless(run, hour)) {
+    if (rc != 0) {
         readings_folder_abort(job->folder, fd);
         return rc;
     }
@@ -507,9 +452,8 @@ static int write_hours(struct run *run, struct err *err)
             count_hour(run, hour, failure, err);
         }
         /* The old file may hold erased data, unless only --identity differs. */
-        if (failure != 0 ? !is_current(run->job, hour, !run->sealed,
-                                       &(struct omitted){0})
-                         : stale[i] && is_needless(run, hour)) {
+        if (failure != 0 &&
+            !is_current(run->job, hour, !run->sealed, &(struct omitted){0})) {
             rc = readings_folder_remove(run->job->folder, hour->start_ms,
                                         &run->removed, err);
         }
@@ -648,11 +592,8 @@ static void report_neighbour(const struct run *run)
 /* Says where the store's objects cannot show what the user has meant. */
 static void report_doubts(const struct run *run)
 {
-    const struct readings_job *job = run->job;
     const struct readings_count *listed = &run->plan.doubted;
     uint64_t doubted = listed->count + run->doubted.count;
-    bool may_lack_lines = job->source.until_ms != UINT64_MAX &&
-                          (run->has_logs || run->plan.count == 0);
 
     if (doubted > 0) {
         say("passed over %" PRIu64
@@ -667,11 +608,6 @@ static void report_doubts(const struct run *run)
             " object%s from before a gather rule as readings, such as %s; "
             "a watched file of that time looks the same",
             run->taken.count, plural(run->taken.count), run->taken.first);
-    }
-    if (!job->by_time.is_set && !job->source.whole_hours &&
-        (run->has_other_times || may_lack_lines)) {
-        say("the period goes by when the agent took a reading or a log line; "
-            "--by-time selects them by their own time");
     }
 }
 
@@ -760,8 +696,7 @@ static void print_counts(const struct run *run)
     fflush(stdout);
 }
 
-/* Returns true if objects were unreadable, and none is known to have opened.
- * Without --skip-unreadable, only earlier objects of lines are omitted. */
+/* Returns true if objects were unreadable, and none is known to have opened. */
 static bool opened_nothing(const struct run *run)
 {
     const struct omitted *omitted = &run->omitted;
@@ -771,8 +706,6 @@ static bool opened_nothing(const struct run *run)
         gathered += run->plan.objects[i].kind == READINGS_LINES;
     }
     return omitted->objects > 0 && run->readings == 0 &&
-           (run->job->skip_unreadable ||
-            omitted->objects == omitted->singles) &&
            omitted->objects - omitted->singles >= gathered &&
            omitted->objects + run->plan.puts >= run->plan.count;
 }
@@ -831,7 +764,8 @@ int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
         rc = err_set(err, ERR_IO,
                      "no object could be opened: is this the right key?");
     } else if (rc == 0 && !job->skip_unreadable &&
-               (run.plan.undone[0] != '\0' || run.omitted.readings > 0 ||
+               (run.plan.undone[0] != '\0' ||
+                run.omitted.readings + run.omitted.objects > 0 ||
                 run.plan.other_sealed + run.plan.strays > 0)) {
         rc = err_set(err, ERR_IO,
                      "readings were left out; --skip-unreadable accepts that");

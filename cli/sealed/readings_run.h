@@ -17,12 +17,6 @@
 
 struct readings_job {
     struct readings_source source;
-    /* If it is set, this period selects rows by their column time, and that of
-     * @source only bounds the search. */
-    struct {
-        bool is_set;
-        uint64_t since_ms, until_ms;
-    } by_time;
     struct unseal_identities identities;
     struct config_list where;
     struct readings_shape shape;

@@ -15,8 +15,6 @@
 #define FLAT_MAX 1024 /* members; four times what a table can take */
 #define ITEMS_MAX 8   /* a longer array is a series, not a set of channels */
 #define TIME_END_MS 253402300800000.0 /* the year 10000 */
-#define SECONDS_END 1e11 /* the year 5138, or 1973 in milliseconds */
-#define NUMBER_END 1e13  /* the year 2286; 20261226100000 is no such time */
 #define SENML_RELATIVE_END 268435456.0
 
 static bool take_ms(double ms, uint64_t *out)
@@ -27,19 +25,38 @@ static bool take_ms(double ms, uint64_t *out)
     return valid;
 }
 
+/* The size of a count since 1970 tells its unit. Each but the seconds stands
+ * for the years 1973 to 2286, so 20261226100000 is no such count. */
+static bool take_count(const char *text, uint64_t *out)
+{
+    static const struct {
+        double from, to, per_second;
+    } units[] = {
+        {0, 1e11, 1}, {1e11, 1e13, 1e3}, {1e14, 1e16, 1e6}, {1e17, 1e19, 1e9}};
+    double count = strtod(text, nullptr);
+
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        if (count >= units[i].from && count < units[i].to) {
+            return take_ms(count / units[i].per_second * 1000, out);
+        }
+    }
+    return false;
+}
+
 static bool take_time(const struct json_node *n, uint64_t *out)
 {
-    struct err err = {{0}};
-    double number;
+    struct err err = {};
 
-    if (n != NULL && n->kind == JSON_NUMBER) {
-        return reading_double(n->text, &number) && number < NUMBER_END &&
-               take_ms(number < SECONDS_END ? number * 1000 : number, out);
+    if (n == nullptr || (n->kind != JSON_NUMBER && n->kind != JSON_STRING)) {
+        return false;
     }
-    return n != NULL && strspn(n->text, "0123456789") == 4 &&
-           n->text[4] == '-' &&
-           (text_parse_rfc3339(n->text, out) ||
-            moment_parse(n->text, UINT64_MAX, out, &err) == 0);
+    if (reading_is_number(n->text)) {
+        return take_count(n->text, out);
+    }
+    return text_parse_basic8601(n->text, out) ||
+           (strspn(n->text, "0123456789") == 4 && n->text[4] == '-' &&
+            (text_parse_rfc3339(n->text, out) ||
+             moment_parse(n->text, UINT64_MAX, out, &err) == 0));
 }
 
 /* ---- nested members ---- */
@@ -161,6 +178,13 @@ static void put_member(const struct json_node *m, struct json_writer *w)
     }
 }
 
+static bool has_other_value(const struct json_node *record)
+{
+    return json_tree_member(record, "vs") != nullptr ||
+           json_tree_member(record, "vb") != nullptr ||
+           json_tree_member(record, "vd") != nullptr;
+}
+
 /* Writes a record without base fields, and takes its own into @base. Returns
  * false if its time is invalid, and then writes the fields of that as they are.
  */
@@ -191,7 +215,12 @@ static bool resolve(const struct json_node *record,
             buf_printf(json_write_value(w, own[f]->name), "%.17g", sum);
         }
     }
-    if (own[SUM] == NULL && base[SUM] != NULL) { /* section 4.5.4 */
+    /* Section 4.5.4: a missing value or sum beside its base counts as zero. */
+    if (own[VALUE] == nullptr && base[VALUE] != nullptr &&
+        !has_other_value(record)) {
+        json_write_raw(w, "v", "%s", base[VALUE]->text);
+    }
+    if (own[SUM] == NULL && base[SUM] != NULL) {
         json_write_raw(w, "s", "%s", base[SUM]->text);
     }
     seconds = sum_of(base[TIME], own[TIME]);

@@ -42,7 +42,8 @@ static bool begins_formula(const char *p)
 static void put_csv_text(const char *text, struct buf *out)
 {
     buf_char(out, '"');
-    if (*text != '\0' && (text_control_len(text) > 0 || begins_formula(text))) {
+    if (*text != '\0' && (text_control_len(text) > 0 ||
+                          (begins_formula(text) && !reading_is_number(text)))) {
         buf_char(out, '\'');
     }
     for (const char *p = text; *p != '\0'; p++) {

@@ -20,6 +20,7 @@
 #include "edge-agent/intake/redact_line.h"
 #include "edge-agent/intake/unspooled.h"
 #include "edge-agent/source/line_nesting.h"
+#include "fleet/edge_policy.h"
 #include "fleet/readings_name.h"
 
 #define WRAPPING_MAX 512 /* the time, and the names of members */
@@ -36,9 +37,10 @@ struct lines {
     struct account_held held;
     uint64_t left_count; /* see lines_left_behind */
     struct account_held left;
-    uint64_t first_ms; /* when the oldest line came */
-    bool blocked;      /* the spool refused them; the timer tries again */
-    uint8_t nesting;   /* see line_nesting.h */
+    uint64_t first_ms;               /* when the oldest line came */
+    uint64_t earliest_ms, latest_ms; /* of the lines' members "time" */
+    bool blocked;    /* the spool refused them; the timer tries again */
+    uint8_t nesting; /* see line_nesting.h */
     struct redact_open_value open;
     struct intake_arrival arrival;
     struct loop_timer timer;
@@ -129,11 +131,17 @@ static int put_object(struct lines *l, struct err *err)
 {
     char *key = readings_name_make(l->folder, l->first_ms, clock_real_ms(),
                                    intake_next_number(l->o.intake), rng_u64());
+    char first[TEXT_TIME_MAX], last[TEXT_TIME_MAX];
+    /* By these, `godwit readings` finds the lines of a period. */
+    const char *meta[] = {EDGE_FIRST, text_iso8601(l->earliest_ms, first),
+                          EDGE_LAST, text_iso8601(l->latest_ms, last)};
     const struct intake_what what = {
         .key = key,
         .key_len = strlen(key),
         .class_id = l->o.class_id,
         .content_type = "application/x-ndjson",
+        .meta = meta,
+        .meta_count = 2,
         .size = l->text.len,
         .duration = {.kind = DURATION_OF_LINES,
                      .ms = intake_arrival_ms(&l->arrival)}};
@@ -257,25 +265,32 @@ bool lines_room(struct lines *l, size_t len)
     return !l->blocked;
 }
 
-/* Adds a JSON object, of which @rest is everything after the opening brace or,
- * if @timed, after the member "time". */
-static void add_record(struct lines *l, bool timed, const void *rest,
-                       size_t len)
+/* Adds a JSON object, of which @rest is everything after the opening brace. If
+ * it has no member "time" of its own, which would be @own, it gets one first.
+ */
+static void add_record(struct lines *l, const struct json_node *own,
+                       const void *rest, size_t len)
 {
-    uint64_t now = clock_real_ms();
+    uint64_t now = clock_real_ms(), time_ms = now;
     char time[TEXT_TIME_MAX];
 
     if (l->count++ == 0) {
-        l->first_ms = now;
+        l->first_ms = l->earliest_ms = l->latest_ms = now;
         intake_arrival_begin(l->o.intake, &l->arrival, l->folder,
                              strlen(l->folder), true);
         loop_timer_set(l->o.loop, &l->timer, l->o.wait_ms);
     }
+    if (own != nullptr && own->kind == JSON_STRING &&
+        !text_parse_rfc3339(own->text, &time_ms)) {
+        time_ms = now;
+    }
+    l->earliest_ms = smaller_u64(l->earliest_ms, time_ms);
+    l->latest_ms = larger_u64(l->latest_ms, time_ms);
     account_expose(l->account);
     l->held.fleeting += l->account->kind != SOURCE_TAIL;
     update_account(l);
     buf_char(&l->text, '{');
-    if (timed) {
+    if (own == nullptr) {
         buf_printf(&l->text, "\"time\":\"%s\"", text_iso8601(now, time));
     }
     buf_append(&l->text, rest, len);
@@ -292,7 +307,7 @@ void lines_add_members(struct lines *l, const struct buf *members, bool percent)
 
     buf_append(&rest, members->data, members->len);
     buf_str(&rest, percent ? ",\"encoding\":\"percent\"}" : "}");
-    add_record(l, true, rest.data, rest.len);
+    add_record(l, nullptr, rest.data, rest.len);
     buf_wipe(&rest);
 }
 
@@ -348,21 +363,21 @@ static bool add_object(struct lines *l, const struct buf *text)
 {
     const char *brace =
         text->len > 0 ? memchr(text->data, '{', text->len) : NULL;
-    const struct json_node *root;
+    const struct json_node *root, *own;
     struct json_tree *tree;
     struct buf rest = {0};
-    bool is_object, timed;
+    bool is_object;
 
     if (brace == NULL || (tree = redact_parse(text)) == NULL) {
         return false;
     }
     root = json_tree_root(tree);
     is_object = root->kind == JSON_OBJECT;
-    timed = json_tree_member(root, "time") == NULL;
+    own = json_tree_member(root, "time");
     if (is_object) {
-        buf_str(&rest, timed && root->count > 0 ? "," : "");
+        buf_str(&rest, own == nullptr && root->count > 0 ? "," : "");
         buf_str(&rest, brace + 1); /* up to any final NUL */
-        add_record(l, timed, rest.data, rest.len);
+        add_record(l, own, rest.data, rest.len);
     }
     buf_wipe(&rest);
     json_tree_free(tree);

@@ -266,8 +266,8 @@ def test_only_changed_hours_are_fetched_and_empty_ones_go(place, store):
     assert place.values() == [2]
     place.update("--until", "2020-03-04 11:00Z")
     assert place.values() == [5, 7]
-    assert sorted(os.listdir(place.folder)) == [
-        "20200304T09.parquet", "_columns.json", "notes.parquet.txt"]
+    assert sorted(os.listdir(place.folder)) == [  # The last hour records that the later object has no row for it.
+        "20200304T09.parquet", "20200304T10.parquet", "_columns.json", "notes.parquet.txt"]
 
 
 def test_a_damaged_file_is_written_again(place):
@@ -526,17 +526,29 @@ def test_senml_drops_no_base_sum_and_no_time(place):
     assert b"2 readings had no valid time in bt and t" in done.stderr
 
 
-def test_whole_hours_cut_no_file(place):
+def test_a_senml_base_value_alone_is_the_value(place):
+    place.put(gathered([{"bv": 20, "n": "a"}, {"n": "b", "v": 1}, {"n": "c", "vb": True}]))
+    assert members(place.printed("--senml")) == [{"n": "a", "v": 20}, {"n": "b", "v": 21}, {"n": "c", "vb": True}]
+
+
+def test_a_folder_has_the_whole_hours_of_its_period(place):
     for start in NINE - HOUR, NINE, NINE + HOUR:  # each object reaches into the next hour
-        times = start, start + HOUR // 2, start + HOUR
-        place.put("".join(gathered((ms - NINE) / HOUR, ms) for ms in times), start)
+        times = start, start + HOUR // 2, start + HOUR + 1
+        place.put("".join(gathered(ms - NINE, ms) for ms in times), start)
     period = "--since", iso(NINE + 1000), "--until", iso(NINE + HOUR - 1000)
+    assert [row["value"] for row in place.printed(*period)] == [HOUR // 2]
     place.update(*period)
-    assert place.values() == [0.5]
-    place.update(*period, "--whole-hours")
-    assert place.hours() == ["09"] and place.values() == [0, 0.5, 1]
-    assert [row["value"] for row in place.printed(*period, "--whole-hours")] == [0, 0.5, 1]
-    assert "1 unchanged" in place.update("--since", iso(NINE + 2000), "--whole-hours")
+    assert place.hours() == ["09"] and place.values() == [1, 0, HOUR // 2]
+    assert "1 unchanged" in place.update("--since", iso(NINE + 2000), "--until", iso(NINE + HOUR))
+
+
+def test_an_own_time_may_be_a_string_in_any_usual_unit(place):
+    ms = NINE - 72 * HOUR + 250
+    counts = ms / 1000, ms, ms * 1000, ms * 1000000
+    place.put("".join(gathered({"at": at}) for at in (*counts, *map(str, counts), 20200301090000, "0x5e5b7990")))
+    done = place.run("--time", "at", "--until", iso(NINE))
+    assert [json.loads(line)["time"] for line in done.stdout.splitlines()] == [iso(ms)] * 8
+    assert b"2 readings had no valid time in at" in done.stderr
 
 
 # What agents of earlier releases have delivered.
@@ -544,8 +556,8 @@ def test_whole_hours_cut_no_file(place):
 def test_an_old_name_does_not_hide_later_readings(place):
     times = [NINE, NINE + HOUR, NINE + 24 * HOUR, NINE + 900 * HOUR, 5]  # the clock was set twice
     place.put("".join(gathered(i, ms) for i, ms in enumerate(times)))
-    cuts = [0, NINE + 1, NINE + 20 * HOUR, NINE + 24 * HOUR + 1, NINE + 1000 * HOUR]
-    for since, until, values in zip(cuts, cuts[1:], ([0, 3, 4], [1], [2], [])):
+    cuts = [0, NINE, NINE + 20 * HOUR, NINE + 25 * HOUR, NINE + 1000 * HOUR]
+    for since, until, values in zip(cuts, cuts[1:], ([4], [0, 1, 3], [2], [])):
         period = "--since", iso(since), "--until", iso(until)
         place.update(*period)
         assert [row["value"] for row in place.printed(*period)] == place.values() == values
@@ -595,7 +607,7 @@ def test_printing_keeps_to_the_period_and_the_conditions(place):
 
 
 def test_csv_has_no_formula_and_a_terminal_gets_no_control(place):
-    texts = {"=1+1": "'=1+1", " @a": "' @a", "+1": "'+1", "-x": "'-x", "\tx": "'\tx",
+    texts = {"=1+1": "'=1+1", " @a": "' @a", "+1+1": "'+1+1", "-3.5": "-3.5", "+1e3": "+1e3", "-inf": "'-inf", "-x": "'-x", "\tx": "'\tx",
              "a;=b": "a;'=b", "a\n-b": "a\n'-b", "＝a": "'＝a", 'a,"b"': 'a,"b"',
              "a\x1b[2J\x9b": "a\x1b[2J\x9b"}
     place.put("".join(gathered({"=name": text, "n": -0.1 - 0.2}) for text in texts))
@@ -629,27 +641,24 @@ def test_an_unreadable_object_outside_the_period_fails_nothing(place, store, tmp
         return "--identity", owner.key, "--since", iso(NINE + since), "--until", iso(NINE + until)
 
     assert members(place.printed(*period(2000, 20000))) == [{"value": 1}]
-    place.update(*period(2000, 20000))
-    assert place.values() == [1]
-    place.update(*period(1000, 20000), status=1)
-    place.update(*period(2000, 21000), status=1)
-    place.update(*period(2000, 20000), "--whole-hours", status=1)
+    place.run(*period(1000, 20000), status=1)
+    place.run(*period(2000, 21000), status=1)
+    place.update(*period(2000, 20000), status=1)
 
 
-def test_log_lines_from_before_the_period_need_no_key(place, store, tmp_path):
+def test_only_log_lines_that_may_be_in_the_period_need_a_key(place, store, tmp_path):
     owner, other = Owner(tmp_path / "key"), Owner(tmp_path / "other")
-    for key, ms in (other, NINE + 1000), (owner, NINE + 9000):
+
+    def put(key, ms, **bounds):
         name = place.name(ms, "app/").replace(".jsonl", f"{2:05}{ms:018}.jsonl")  # Its lines span three seconds.
         store.boto.put_object(Bucket="sensors", Key=name, Body=key.seal(json.dumps({"time": iso(ms), "line": "a"}) + "\n"),
-                              Metadata={"godwit-device": "d"})
-    for more in (), ("--by-time",):
-        done = place.run("--identity", owner.key, "--since", iso(NINE + 4000), *more)
-        assert [json.loads(line)["time"] for line in done.stdout.splitlines()] == [iso(NINE + 9000)]
-        assert b"skipped 1 unreadable object" in done.stderr, "a line's own time could be in the period"
-        failed = place.run("--identity", owner.key, "--since", iso(NINE + 3999), *more, status=1)
-        assert b"not encrypted for this identity" in failed.stderr
-        third = Owner(tmp_path / f"third{len(more)}")
-        assert place.run("--identity", third.key, "--since", iso(NINE + 20000), *more).stdout == b""
+                              Metadata={"godwit-device": "d", **bounds})
+    put(other, NINE + 1000, first=iso(NINE + 1000), last=iso(NINE + 3000))
+    put(owner, NINE + 9000)
+    period = "--identity", owner.key, "--since", iso(NINE + 4000)
+    assert [row["time"] for row in place.printed(*period)] == [iso(NINE + 9000)]
+    put(other, NINE + 1000)  # A line's own time could be later.
+    assert b"not encrypted for this identity" in place.run(*period, status=1).stderr
 
 
 def test_an_unreadable_object_fails_its_hour_alone(place, store, tmp_path):
@@ -771,17 +780,19 @@ def test_where_also_finds_a_member_that_has_the_name_of_a_column(place):
         assert [row["n"] for row in place.printed("--where", condition)] == numbers
 
 
-def test_by_time_finds_lines_that_were_read_in_another_period(place):
-    times = [NINE - 72 * HOUR, NINE - 1, NINE, NINE + 5 * HOUR]
-    place.put("".join(json.dumps({"time": iso(ms), "value": i}) + "\n" for i, ms in enumerate(times)), stem="app/")
-    cuts = [0, NINE - HOUR, NINE, NINE + HOUR, NINE + 9 * HOUR]
-    for i, (since, until) in enumerate(zip(cuts, cuts[1:])):
+def test_a_period_finds_the_log_lines_that_an_agent_has_read_in_another(make_device, store, tmp_path):
+    log, times = tmp_path / "app.log", [NINE - 72 * HOUR, NINE - 1, NINE, NINE + 5 * HOUR]
+    log.write_text("".join(json.dumps({"time": iso(ms), "value": i}) + "\n" for i, ms in enumerate(times)))
+    d = make_device("--tail", f"app={log}", "--lines-wait", "100ms", seal="cluster")
+    place = Place(store, tmp_path, d.key(""))
+    eventually(lambda: (d.flush(), len(place.printed()) == 4)[1])
+    cuts = [NINE - 99 * HOUR, NINE - HOUR, NINE, NINE + HOUR, NINE + 9 * HOUR]
+    for i, (since, until) in enumerate(itertools.pairwise(cuts)):
         period = "--since", iso(since), "--until", iso(until)
-        assert b"--by-time" in place.run(*period).stderr
-        assert "--by-time" not in place.update(*period, "--by-time")
-        assert [row["value"] for row in place.printed(*period, "--by-time")] == place.values() == [i]
-    assert b"--by-time" in place.run("--since", iso(NINE)).stderr
-    assert place.run().stderr == b""
+        place.update(*period)
+        assert [row["value"] for row in place.printed(*period)] == place.values() == [i]
+    before = requests(store, "GetObject")
+    assert place.printed("--until", iso(cuts[0])) == [] and requests(store, "GetObject") == before
 
 
 def test_a_watched_file_under_a_rule_is_no_reading(make_device, store, tmp_path):
@@ -810,3 +821,18 @@ def test_an_object_that_may_be_a_file_or_a_reading_is_named(place, store):
     said = place.run().stderr.decode()
     assert f"took 1 object from before a gather rule as readings, such as {place.prefix}t/before.json" in said
     assert f"passed over 1 object below a gather rule's prefix, such as {place.prefix}t/after.json" in said
+
+
+def test_a_reading_from_before_its_rule_goes_by_its_time_and_must_open(place, store, tmp_path):
+    owner, other = Owner(tmp_path / "key"), Owner(tmp_path / "other")
+
+    def put(name, body, **metadata):
+        store.boto.put_object(Bucket="sensors", Key=f"{place.prefix}t/{name}", Body=body, Metadata=metadata)
+    put("20200304T090000Z-" + "0" * 33 + ".jsonl", owner.seal(gathered(1)))
+    put("a", owner.seal("2"), **{"godwit-device-time": iso(NINE - HOUR)})
+    assert members(place.printed("--identity", owner.key, "--until", iso(NINE))) == [{"value": 2}]
+    put("b", other.seal("3"), **{"godwit-device-time": iso(NINE - HOUR)})
+    for _ in range(2):
+        assert "readings were left out" in place.update("--identity", owner.key, status=1)
+    place.update("--identity", owner.key, "--skip-unreadable")
+    assert place.values() == [1, 2]

@@ -140,8 +140,8 @@ class World:
                 step()
         self.read_some()
         self.flush()
-        self.compare(self.printed)
-        self.compare(self.written)
+        self.compare(self.printed, 1)
+        self.compare(self.written, 3600000)  # A folder has whole hours.
 
     def export(self, since, until, *more):
         """Returns the command's output, and how many readings it says it left out."""
@@ -169,11 +169,11 @@ class World:
         assert all(since <= row["time"] < until for row in rows)
         return rows, left_out
 
-    def compare(self, export):
+    def compare(self, export, step_ms):
         cuts = {0, MIDNIGHT * 1000, 5000000000000}
         for moment in self.random.sample(MOMENTS, 3):
             cuts.add(int(moment * 1000) + self.random.choice([0, 10, 300, 1000, 20000]))
-        cuts, found, left_out, self.warned = sorted(cuts), [], 0, []
+        cuts, found, left_out, self.warned = sorted({cut - cut % step_ms for cut in cuts}), [], 0, []
         for since, until in zip(cuts, cuts[1:]):
             rows, count = export(since, until)
             left_out += count
