@@ -55,10 +55,6 @@ def download_error(kind: type[Exception], errno: int | None, *lines: str) -> Dow
     return error
 
 
-class NamesWarning(UserWarning):
-    """A listing may be incomplete, because of names that are sealed with another key."""
-
-
 class OptionWarning(UserWarning):
     """An option was given that has no effect here."""
 

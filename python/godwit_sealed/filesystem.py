@@ -16,7 +16,7 @@ from fsspec.callbacks import DEFAULT_CALLBACK, Callback
 from . import placing
 from .batch import Batch, watched
 from .download import Writer, copy
-from .errors import NamesWarning, OptionWarning, WrongKeyError
+from .errors import OptionWarning, WrongKeyError
 from .identity import FilePath, Identities, as_list, load_identities
 from .listing import Listing
 from .names import Names, NamesKey
@@ -65,9 +65,14 @@ def _info(bucket: str, entry: Entry) -> Info:
             "stored_size": entry.stored_size, "mtime": entry.modified, "ETag": entry.etag}
 
 
-def _top_names(paths: Iterable[str]) -> set[str]:
-    """The first components of their keys."""
-    return {path.partition("/")[2].partition("/")[0] for path in paths}
+class _WithSizes(AbstractFileSystem):
+    """A view whose listings have sizes."""
+
+    cachable = False
+
+    def __init__(self, listed: SealedFileSystem) -> None:
+        super().__init__()
+        self.ls = partial(listed.ls, sizes=True)
 
 
 class SealedFileSystem(AbstractFileSystem):
@@ -76,7 +81,7 @@ class SealedFileSystem(AbstractFileSystem):
     identity: an identity file, an Identity, or a list of those.
     names: the key of sealed names, as an identity file, an Identity or 32 bytes.
     allow_unsealed: whether to return objects that are not sealed, without authentication.
-    get_like_fsspec: whether `get` follows fsspec in the cases in which it differs by default.
+    skip_unopened: whether to leave out names that cannot be opened, instead of raising an error.
     All other options go to s3fs, which also takes the usual AWS settings.
 
     A listing gives None as a file's "size", unless it is called with `sizes=True`. `info` and
@@ -87,11 +92,13 @@ class SealedFileSystem(AbstractFileSystem):
     cachable = False  # fsspec would keep the keys for ever, and miss a changed identity file.
 
     def __init__(self, identity: Identities, names: NamesKey | None = None,
-                 allow_unsealed: bool = False, *, get_like_fsspec: bool = False, **options: Any) -> None:
+                 allow_unsealed: bool = False, *, skip_unopened: bool = False, **options: Any) -> None:
         super().__init__()
-        for name, value in ("allow_unsealed", allow_unsealed), ("get_like_fsspec", get_like_fsspec):
+        for name, value in ("allow_unsealed", allow_unsealed), ("skip_unopened", skip_unopened):
             if not isinstance(value, bool):  # such as "false", from fsspec's variables
                 raise TypeError(f"{name}: it must be True or False")
+        if "get_like_fsspec" in options:  # s3fs would fail on it much later, and obscurely.
+            raise TypeError("get_like_fsspec: leave it out, because get always follows fsspec")
         if options.pop("version_id", None):
             raise TypeError("version_id: give it to a method such as open, and not to the file system")
         # Zarr asks every file system to be asynchronous, and wraps those without `async_impl`.
@@ -101,10 +108,10 @@ class SealedFileSystem(AbstractFileSystem):
         self._identities = load_identities(given)
         self._key_files = {item: os.path.abspath(os.path.expanduser(item)) for item in (*given, names)
                            if isinstance(item, (str, os.PathLike))}
-        self._allow_unsealed, self._get_like_fsspec = allow_unsealed, get_like_fsspec
+        self._allow_unsealed, self._skip_unopened = allow_unsealed, skip_unopened
         self.version_aware = bool(options.get("version_aware"))
         self._store = Store(**options)
-        self._listing = Listing(self._store, None if names is None else Names(names))
+        self._listing = Listing(self._store, None if names is None else Names(names), skip_unopened)
 
     def __reduce__(self) -> tuple[Any, ...]:
         """A pickle has the constructor's arguments, and so only the name of an identity file."""
@@ -178,7 +185,7 @@ class SealedFileSystem(AbstractFileSystem):
             return info | {"size": file.size}
 
     def _below(self, path: str, depth: int | None, unopened: list[str] | None = None) -> list[Info]:
-        """Lists a folder, with itself first, or else the one file. Without `unopened`, it warns."""
+        """Lists a folder, with itself first, or else the one file. Without `unopened`, such names are an error."""
         bucket, key = self._split(path)
         if not bucket:
             if depth != 1:
@@ -187,13 +194,12 @@ class SealedFileSystem(AbstractFileSystem):
         prefix, omitted = key and key + "/", list[str]()
         entries = list(self._listing.below(bucket, prefix, depth, omitted))
         if omitted and not any(entry.key[len(prefix):].strip("/") for entry in entries):
-            self._listing.check_names_key(bucket)
+            self._listing.check_names_key(bucket, key)
             raise WrongKeyError(f"{path}: the names key opens none of its {len(omitted)} names")
-        if unopened is not None:
+        if unopened is None:
+            self._listing.refuse_unopened(path, omitted)
+        elif not self._skip_unopened:
             unopened += omitted
-        elif omitted:
-            warnings.warn(f"{path}: the listing omits {len(omitted)} names that the names key does not "
-                          f"open, such as {omitted[0]!r}", NamesWarning)
         if key and not entries:
             return [self._lookup(path)]
         folders = {entry.key[:at + 1] for entry in entries
@@ -248,9 +254,10 @@ class SealedFileSystem(AbstractFileSystem):
             except FileNotFoundError:
                 found = {}
         if not found and not has_magic(bucket) and self._type(bucket):
-            self._listing.check_names_key(bucket)
-        if found and has_magic(key.partition("/")[0]):  # A name is sealed whole, or not at all.
-            self._listing.warn_of_sealed(bucket, _top_names(listed) - _top_names(found))
+            self._listing.check_names_key(bucket, key)
+        depth = f"{bucket}/{key}".rstrip("/").count("/")
+        self._listing.refuse_unmatched(path, [name for name in listed if name not in found
+                                              and ("**" in key or name.count("/") == depth)])
         if not detail:
             return list(found)
         return {name: self._with_size(info, path) if sizes else info for name, info in found.items()}
@@ -264,6 +271,11 @@ class SealedFileSystem(AbstractFileSystem):
              on_error: Any = "raise", **kwargs: Any) -> Iterator[Any]:
         """By default, this raises an error instead of omitting a folder that cannot be listed."""
         yield from super().walk(path, maxdepth, topdown, on_error, **kwargs)
+
+    def tree(self, path: str = "", recursion_limit: int = 2, max_display: int = 25, display_size: bool = False,
+             *arguments: Any, **kwargs: Any) -> Any:
+        tree = _WithSizes(self).tree if display_size else super().tree
+        return tree(path, recursion_limit, max_display, display_size, *arguments, **kwargs)
 
     def info(self, path: str, version_id: str | None = None, **kwargs: Any) -> Info:
         _warn_of_ignored(kwargs)
@@ -292,12 +304,6 @@ class SealedFileSystem(AbstractFileSystem):
     def _writer(self, overwrite: bool) -> Writer:
         return Writer(list(self._key_files.values()), overwrite)
 
-    def _write_into(self, batch: Batch, folder: FilePath, files: Sequence[tuple[str, str]]) -> None:
-        if files:
-            self._listing.warn_of_sealed(self._split(files[0][0])[0], _top_names(path for path, _ in files))
-        batch.write_into(_local(folder), files)
-        batch.finish()
-
     def download_folder(self, path: str, folder: FilePath, overwrite: bool = False) -> int:
         """Writes the objects below `path`, or that one object, into `folder`, and counts them.
 
@@ -307,7 +313,8 @@ class SealedFileSystem(AbstractFileSystem):
         below = self._below(path, None, batch.unopened)
         base = below[0]["name"] if below[0]["type"] == "directory" else posixpath.dirname(below[0]["name"])
         files = [(info["name"], info["name"][len(base) + 1:]) for info in below if info["type"] == "file"]
-        self._write_into(batch, folder, files)
+        batch.write_into(_local(folder), files)
+        batch.finish()
         return len(files)
 
     def get_file(self, rpath: str, lpath: Any = None, callback: Any = DEFAULT_CALLBACK,
@@ -330,9 +337,9 @@ class SealedFileSystem(AbstractFileSystem):
         files = {name for name, kind in matches.items() if kind == "file"}
         if files and not is_pattern and self._insists_on_folder(source):
             files.clear()
-        if not (files or is_pattern or recursive or self._get_like_fsspec):
+        if not (files or is_pattern or recursive):
             raise IsADirectoryError(errno.EISDIR, "give recursive=True for a folder", source)
-        if self._get_like_fsspec and is_pattern and maxdepth is not None:
+        if is_pattern and maxdepth is not None:
             maxdepth -= 1  # fsspec counts the matches as the first level.
             recursive = recursive and maxdepth > 0
         for name in (matches.keys() - files) | (files & folders) if recursive else ():
@@ -369,10 +376,8 @@ class SealedFileSystem(AbstractFileSystem):
                 return [(self._strip_protocol(source), posixpath.basename(path))]
             found = self._expand(source, recursive, maxdepth, batch.unopened)
             only_contents = not into or source.endswith("/")
-            if not self._get_like_fsspec:
-                return zip(found.files, placing.by_default(found, only_contents))
-            return zip(found.files, placing.like_fsspec(found, only_contents, recursive and maxdepth is None,
-                                                        in_list=not isinstance(rpath, str)))
+            return zip(found.files, placing.targets(found, only_contents, recursive and maxdepth is None,
+                                                    in_list=not isinstance(rpath, str)))
 
         files = list[tuple[str, str]]()
         if isinstance(rpath, str):
@@ -381,7 +386,8 @@ class SealedFileSystem(AbstractFileSystem):
             for source in rpath:
                 with batch.attempt(source):
                     files += place(source)
-        self._write_into(batch, lpath, files)
+        batch.write_into(_local(lpath), files)
+        batch.finish()
 
     def _names_one_object(self, source: str, version_id: str | None) -> bool:
         path, version_id = self._split_version(source, version_id)

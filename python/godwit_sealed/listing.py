@@ -1,10 +1,10 @@
 """The objects of a store under their plain names."""
 import errno
-import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
+from glob import has_magic
 from itertools import islice
 
-from .errors import NamesWarning, WrongKeyError
+from .errors import WrongKeyError
 from .names import Names, looks_sealed
 from .store import Entry, Store
 
@@ -14,8 +14,8 @@ _SAMPLE_NAMES = 1000  # one page
 class Listing:
     """Takes and gives plain keys. It never answers "nothing" if the names key is to blame."""
 
-    def __init__(self, store: Store, names: Names | None) -> None:
-        self._store, self._names = store, names
+    def __init__(self, store: Store, names: Names | None, skip_unopened: bool) -> None:
+        self._store, self._names, self._skip_unopened = store, names, skip_unopened
 
     def stored_key(self, key: str) -> str:
         return self._names.seal(key) if self._names else key
@@ -23,19 +23,34 @@ class Listing:
     def _plain_key(self, key: str) -> str | None:
         return self._names.open(key) if self._names else key
 
-    def warn_of_sealed(self, bucket: str, keys: Iterable[str]) -> None:
-        """Without a names key, sealed names would pass for plain ones."""
-        if self._names is None and any(looks_sealed(key.partition("/")[0]) for key in keys):
-            warnings.warn(f"{bucket}: some names look sealed; to find them, pass names=, "
-                          "or --names to the command", NamesWarning)
+    def refuse_unopened(self, asked: str, unopened: Sequence[str]) -> None:
+        """An answer to `asked` that left out these paths could be incomplete."""
+        if unopened and not self._skip_unopened:
+            remedy = "the names key does not open them" if self._names else "pass names=, or --names to the command"
+            raise WrongKeyError(f"{asked}: some names there are sealed, such as {unopened[0]!r}; {remedy}. "
+                                "With skip_unopened=True they are left out")
 
-    def check_names_key(self, bucket: str) -> None:
-        """Called when nothing was found, which is also the result of a wrong or missing key."""
+    def refuse_unmatched(self, pattern: str, paths: Sequence[str]) -> None:
+        """Without a names key, `pattern` has taken the sealed ones among `paths` for plain."""
+        if self._names is None:
+            self.refuse_unopened(pattern, [path for path in paths if looks_sealed(path.partition("/")[2])])
+
+    def _check_without_key(self, bucket: str, key: str, top: Sequence[str]) -> None:
+        folder = key.partition("/")[0]
+        if folder in top or has_magic(folder):  # A pattern has seen those names itself.
+            return
+        for name in filter(looks_sealed, top):  # A plain folder may look like that, but hardly its objects too.
+            first = next(self._store.entries(bucket, name, recursive=True), None)
+            self.refuse_unmatched(f"{bucket}/{key}", [f"{bucket}/{first.key}"] if first else [])
+
+    def check_names_key(self, bucket: str, key: str) -> None:
+        """Called when nothing was found at `key`, which is also the result of a wrong or missing names key."""
         top = (name for entry in self._store.entries(bucket, "", recursive=False)
                if (name := entry.key.rstrip("/")))  # An empty name opens with every key.
         try:
             if self._names is None:
-                self.warn_of_sealed(bucket, islice(top, _SAMPLE_NAMES))
+                if not self._skip_unopened:
+                    self._check_without_key(bucket, key, list(islice(top, _SAMPLE_NAMES)))
                 return
             name = ""
             for name in top:
@@ -48,7 +63,7 @@ class Listing:
                                 "sealed, or they have another key; resealing does not change it")
 
     def not_found(self, bucket: str, key: str, version_id: str | None) -> FileNotFoundError:
-        self.check_names_key(bucket)
+        self.check_names_key(bucket, key)
         what = f"no version {version_id} of this object" if version_id else "no such object or folder"
         return FileNotFoundError(errno.ENOENT, f"there is {what}", f"{bucket}/{key}")
 

@@ -19,9 +19,9 @@ def _split(component: str) -> tuple[bytes, bytes] | None:
     return (data[:_TAG_BYTES], data[_TAG_BYTES:]) if data and len(data) > _TAG_BYTES else None
 
 
-def looks_sealed(component: str) -> bool:
-    """Random base64 has letters of both cases, unlike UUIDs and digests."""
-    return _split(component) is not None and component.lower() != component != component.upper()
+def looks_sealed(key: str) -> bool:
+    """A key is sealed whole, or not at all. Random base64 has letters of both cases, unlike UUIDs and digests."""
+    return all(map(_split, key.rstrip("/").split("/"))) and key.lower() != key != key.upper()
 
 
 class Names:

@@ -3,7 +3,7 @@ import posixpath
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from fsspec.utils import common_prefix, other_paths
+from fsspec.utils import other_paths
 
 
 class Found(NamedTuple):
@@ -14,15 +14,7 @@ class Found(NamedTuple):
     files: Sequence[str]  # those files, and with recursion the files in those folders
 
 
-def by_default(found: Found, only_contents: bool) -> list[str]:
-    """Whatever matches keeps its name, unless `only_contents` of a folder are wanted."""
-    base = common_prefix([posixpath.dirname(path) for path in found.matches])
-    if only_contents and not found.is_pattern and found.files != found.matches:
-        base = found.matches[0]
-    return [path[len(base) + 1:] if base else path for path in found.files]
-
-
-def like_fsspec(found: Found, only_contents: bool, folders_count: bool, in_list: bool) -> list[str]:
+def targets(found: Found, only_contents: bool, folders_count: bool, in_list: bool) -> list[str]:
     """fsspec drops what all paths have in common, and all folders if the sources are a list."""
     if not found.files:
         return []

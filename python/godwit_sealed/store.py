@@ -1,9 +1,12 @@
 """Lists and fetches stored bytes through s3fs. It knows nothing of sealing."""
 import asyncio
 import errno
+import os
 import re
+import threading
 from collections.abc import Iterator
 from datetime import datetime
+from functools import cache
 from typing import Any, NamedTuple
 
 from botocore.exceptions import BotoCoreError, ConnectTimeoutError, EndpointConnectionError
@@ -48,13 +51,23 @@ def _check_version(answer: Any, version_id: str | None, label: str) -> None:
         raise OSError(errno.EIO, f"the store did not answer with the version {version_id}", label)
 
 
+@cache
+def _loop_of(process: int) -> asyncio.AbstractEventLoop:
+    """fsspec's generic functions call a file system from fsspec's own loop, which then cannot serve its requests."""
+    loop = asyncio.new_event_loop()
+    threading.Thread(target=loop.run_forever, name=f"godwit-{process}", daemon=True).start()
+    return loop
+
+
 class Store:
     """Calls S3's operations directly, because s3fs gives some characters in paths a meaning."""
 
     def __init__(self, **options: Any) -> None:
         # Each open file may hold a connection, so a limit would let one file wait for another for ever.
         config = {"max_pool_connections": 0, **(options.pop("config_kwargs", None) or {})}
-        self._s3 = S3FileSystem(config_kwargs=config, **options)
+        # A cached one would go on signing with the credentials that it has read first.
+        self._s3 = S3FileSystem(config_kwargs=config,
+                                **{"loop": _loop_of(os.getpid())} | options | {"skip_instance_cache": True})
         self.loop: asyncio.AbstractEventLoop = self._s3.loop
 
     def call(self, operation: str, **parameters: Any) -> Any:

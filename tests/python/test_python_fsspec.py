@@ -2,6 +2,7 @@
 Method: fsspec's abstract tests, the same calls on s3fs with plain objects, and the libraries themselves,
 all against a real store."""
 import _thread
+import contextlib
 import errno
 import io
 import json
@@ -16,15 +17,16 @@ from concurrent.futures import ThreadPoolExecutor
 import fsspec
 import pytest
 from botocore.exceptions import EndpointConnectionError
+from fsspec import generic
 from fsspec.callbacks import Callback
 from fsspec.spec import AbstractBufferedFile
 from fsspec.tests import abstract
 
-from godwit_sealed import (DamagedError, DownloadError, Identity, NamesWarning, OptionWarning, PlainFile,
+from godwit_sealed import (DamagedError, DownloadError, Identity, OptionWarning, PlainFile, WrongKeyError,
                            open_sealed)
 from godwit_sealed.identity import load_identities
 
-pytestmark = pytest.mark.filterwarnings("error::godwit_sealed.NamesWarning", "error::godwit_sealed.OptionWarning")
+pytestmark = pytest.mark.filterwarnings("error::godwit_sealed.OptionWarning")
 CHUNK = 65536
 TEXT = random.Random(0).randbytes(8 * CHUNK)
 
@@ -51,7 +53,14 @@ class TestAbstractGet(abstract.AbstractGetTests, abstract.AbstractFixtures):
     @pytest.fixture
     def fs(self, options, put, bucket):
         """The tests lay out their objects through the file system, so this one gets methods that seal."""
-        fs = with_options(options, get_like_fsspec=True)
+        fs = with_options(options)
+        get = fs.get
+
+        def get_unless_folder(*arguments, **more):
+            with contextlib.suppress(IsADirectoryError):  # Without recursive=True, fsspec writes nothing, and succeeds.
+                get(*arguments, **more)
+
+        fs.get = get_unless_folder
         fs.touch = fs.pipe = lambda path, value=b"": put(path.partition("/")[2], value)
         fs.mkdir = fs.makedirs = fs.rm = lambda *_, **__: None
         return fs
@@ -98,10 +107,12 @@ def test_the_same_calls_on_s3fs_give_the_same_results(fs, s3, store, put, bucket
         "fs.cat_ranges([b + '/a.bin', b + '/d.txt'], [70000, 0], [70010, 1])",
         "fs.head(b + '/a.bin', 7), fs.tail(b + '/a.bin', 7), fs.read_text(b + '/d/b é.txt')",
         "fs.read_block(b + '/d/b é.txt', 1, 2, b'\\n'), list(fs.open(b + '/d/b é.txt'))",
+        "fs.tree(b), fs.tree(b, display_size=True)",
         "dict(fs.get_mapper(b + '/d'))",
         "read_about(fs.open(b + '/a.bin', block_size=1 << 20))",
         "get(fs, b + '/d', recursive=True), get(fs, b + '/d/', recursive=True), get(fs, b + '/**/*.txt')",
         "get(fs, [b + '/empty', b + '/d/e/c.txt']), get(fs, b + '/', recursive=True, maxdepth=2)",
+        "get(fs, b + '/d/e*', recursive=True), get(fs, b + '/d/*', recursive=True, maxdepth=1)",
     ]
 
     def outcome(call, system, root):
@@ -115,20 +126,33 @@ def test_the_same_calls_on_s3fs_give_the_same_results(fs, s3, store, put, bucket
         assert ours == theirs and isinstance(ours, str) == (call not in refused), call
 
 
-@pytest.mark.parametrize("source, more, by_default, like_fsspec", [
-    ("d", {}, IsADirectoryError, []),
-    ("d*", {"recursive": True}, ["d/a", "d/e/b"], ["a", "e/b"]),
-    ("d/*", {"recursive": True, "maxdepth": 1}, ["a", "e/b"], ["a"]),
-    (["d"], {"recursive": True}, ["d/a", "d/e/b"], ["a", "b"])])
-def test_where_get_differs_from_fsspec_unless_asked(options, put, bucket, tmp_path, source, more, by_default, like_fsspec):
-    put("d/a"), put("d/e/b")
-    source = f"{bucket}/{source}" if isinstance(source, str) else [f"{bucket}/{source[0]}"]
-    for like, expected in (False, by_default), (True, like_fsspec):
-        try:
-            with_options(options, get_like_fsspec=like).get(source, f"{tmp_path}/{like}/", **more)
-            assert sorted(files_in(tmp_path / str(like))) == expected
-        except IsADirectoryError:
-            assert expected is IsADirectoryError
+def test_get_fails_where_fsspec_would_omit_an_object(fs, put, bucket, tmp_path):
+    put("d/a"), put("d/e/a")
+    with pytest.raises(IsADirectoryError, match="give recursive=True"):
+        fs.get(f"{bucket}/d", tmp_path)
+    with pytest.raises(DownloadError, match="another object"):
+        fs.get([f"{bucket}/d"], tmp_path, recursive=True)
+
+
+def test_the_generic_rsync_downloads(options, put, bucket, tmp_path):
+    put("d/a", b"a"), put("d/e/b", b"b")
+    generic.set_generic_fs("godwit", **options)
+    generic.set_generic_fs("file")
+    generic.rsync(f"godwit://{bucket}/d", f"file://{tmp_path}/copy", inst_kwargs={"default_method": "generic"})
+    assert files_in(tmp_path) == {"copy/a": b"a", "copy/e/b": b"b"}
+
+
+def test_a_new_file_system_reads_the_credentials_again(options, store, put, tmp_path, monkeypatch):
+    path, file = put("a", b"a"), tmp_path / "credentials"
+    monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", str(file))
+    monkeypatch.delenv("AWS_ACCESS_KEY_ID")
+    keyless = {name: options[name] for name in ("identity", "endpoint_url")}
+    profile = f"[default]\naws_access_key_id = {store.credentials[0]}\naws_secret_access_key = "
+    file.write_text(profile + "outdated")
+    with pytest.raises(PermissionError):
+        with_options(keyless).cat(path)
+    file.write_text(profile + store.credentials[1])
+    assert with_options(keyless).cat(path) == b"a"
 
 
 @pytest.mark.parametrize("sealed_names", [False, True])
@@ -199,14 +223,17 @@ def test_an_option_without_effect_gets_a_warning(fs, options, put, bucket, tmp_p
         with_options(options, default_cache_type="all")
 
 
-def test_a_pattern_that_skips_sealed_names_says_so(fs, put, bucket, owner):
+def test_a_pattern_that_could_match_sealed_names_fails(fs, options, put, bucket, owner):
     path = put("plain/temp/1")
-    assert fs.glob(f"{bucket}/*/temp/*") == [path]
+    put("TemperaturesOfBuilding12/notes.txt")  # That folder has the form of a sealed one.
+    assert fs.glob(f"{bucket}/*/temp/*") == [path] and not fs.exists(f"{bucket}/other")
     put("hidden/temp/1", names=owner.key)
     for pattern in "*/temp/*", "**/1", "plain*/*/*":
-        with pytest.warns(NamesWarning, match="pass names="):
-            assert fs.glob(f"{bucket}/{pattern}") == [path]
+        with pytest.raises(WrongKeyError, match="pass names="):
+            fs.glob(f"{bucket}/{pattern}")
+        assert with_options(options, skip_unopened=True).glob(f"{bucket}/{pattern}") == [path]
     assert len(fs.glob(f"{bucket}/*/*/*")) == 2 and fs.glob(f"{bucket}/plain/*/*") == [path]
+    assert fs.glob(f"{bucket}/*/*/*/x") == fs.glob(f"{bucket}/plain/x*") == [], "no sealed name lies there"
 
 
 @pytest.mark.parametrize("way", ["download_folder", "folder", "pattern", "list", "pairs"])

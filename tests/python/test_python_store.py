@@ -13,13 +13,12 @@ import shutil
 import fsspec
 import pytest
 
-from godwit_sealed import DamagedError, DownloadError, NamesWarning, NotSealedError, WrongKeyError
+from godwit_sealed import DamagedError, DownloadError, NotSealedError, WrongKeyError
 from godwit_sealed.names import Names
 from rig.edge import edge_device
 from rig.edge.edge_agent import Device, versioned_bucket
 from rig.edge.python_package import command
 
-pytestmark = pytest.mark.filterwarnings("error::godwit_sealed.NamesWarning")
 CHUNK, MIB = 65536, 1 << 20
 HEAD, SEALED = 17 << 10, CHUNK + 16
 LONG = random.Random(0).randbytes(6 * MIB)
@@ -206,8 +205,8 @@ def test_a_wrong_key_never_looks_like_an_empty_bucket(options, put, bucket, owne
                 with pytest.raises(error):
                     call(at)
     for pattern in f"{bucket}/d/*", f"{bucket}/**/a":
-        with pytest.warns(NamesWarning, match="pass names="):
-            assert with_options(options).glob(pattern) == []
+        with pytest.raises(WrongKeyError, match="pass names="):
+            with_options(options).glob(pattern)
     with pytest.raises(WrongKeyError, match=path):
         with_options(options, names=owner.key, identity=stranger.key).info(path)
 
@@ -216,18 +215,14 @@ def test_names_that_do_not_open_are_reported(options, put, bucket, owner, tmp_pa
     path = put("d/a", b"a", names=owner.key)
     put(moved := Names(owner.key).seal("d/") + Names(owner.key).seal("b"), b"b")
     fs = with_options(options, names=owner.key)
-    with pytest.warns(NamesWarning, match="omits 1 "):
-        assert fs.ls(f"{bucket}/d") == [path]
+    for call in fs.ls, fs.find, lambda at: fs.glob(at + "/*"):
+        with pytest.raises(WrongKeyError, match=f"such as '{bucket}/{moved}'; the names key does not open"):
+            call(f"{bucket}/d")
+    assert with_options(options, names=owner.key, skip_unopened=True).ls(f"{bucket}/d") == [path]
     for download in fs.download_folder, lambda *at: fs.get(*at, recursive=True), lambda a, b: fs.get(a + "*", b):
         with pytest.raises(DownloadError, match=f"{moved}': the names key does not open"):
             download(f"{bucket}/d/", tmp_path)
         assert files_in(tmp_path) == {"a": b"a"}
-
-
-def test_a_download_without_the_key_of_sealed_names_says_so(fs, put, bucket, owner, tmp_path):
-    put("a folder/a", b"a", names=owner.key)
-    with pytest.warns(NamesWarning, match="look sealed"):
-        fs.download_folder(bucket, tmp_path)
 
 
 def test_the_user_of_one_folder_finds_and_gets_it(store, options, put, bucket, tmp_path, tmp_path_factory):
