@@ -2977,7 +2977,7 @@ components:
       type: object
       description: "`godwit provider --help` explains each of them"
       properties:
-        sign_out: {type: string, description: "Instead of any setting: end the sessions of the person with this login name or subject"}
+        sign_out: {type: string, description: "Instead of any setting: end the sessions of the person with this login name or subject, and suspend the person's access keys. An unknown name gets 404"}
         provider: {type: string, description: "With sign_out: the provider's name or issuer"}
         name: {type: string, maxLength: 32}
         url: {type: string, maxLength: 255, description: "The issuer, or ldaps://HOST or ldap://HOST"}

@@ -81,7 +81,7 @@ static const char *entry_of(const struct record_row *row)
                                     : PERSON_DN);
 }
 
-/* Gives the person's keys the rights that a sign-in would now get. */
+/* Gives the person's record the rights that a sign-in would now get. */
 static void confirm_keys(struct recheck *c, const struct record_row *p,
                          struct record_row *row,
                          const struct directory_person *who, const char *grant)
@@ -115,7 +115,7 @@ static void end_keys(struct recheck *c, struct directory *d,
 {
     if (directory_has_dropped(d, record_row_text(row, PERSON_DN),
                               entry_of(row))) {
-        log_end("removing the access keys of a person", p, row, reason);
+        log_end("removing a person's record and access keys", p, row, reason);
         remove_row(c, row);
     } else if (person_keys_revise(row, NULL, clock_real_ms())) {
         log_end("suspending the access keys of a person", p, row, reason);
@@ -217,12 +217,29 @@ static bool has_provider(const struct record_row *person,
     return false;
 }
 
-static bool is_over(const struct record_row *row, const struct rows *rows,
-                    uint64_t now_ms)
+/* No key can be added meanwhile, because that takes a session, and a sign-in
+ * changes an idle record, so that its removal fails. */
+static bool is_unused(struct recheck *c, const struct record_row *row,
+                      uint64_t now_ms)
+{
+    struct meta_key *keys = nullptr;
+    size_t count = 0;
+
+    if (now_ms < SLACK_MS || !person_keys_is_idle(row, now_ms - SLACK_MS) ||
+        meta_keys(c->store->meta, row->stored.name, &keys, &count,
+                  &(struct err){}) != 0) {
+        return false;
+    }
+    meta_keys_free(keys, count);
+    return count == 0;
+}
+
+static bool is_over(struct recheck *c, const struct record_row *row,
+                    const struct rows *rows, uint64_t now_ms)
 {
     if (person_keys_is_row(row->stored.name)) {
         return person_keys_are_abandoned(row, now_ms) ||
-               !has_provider(row, rows);
+               !has_provider(row, rows) || is_unused(c, row, now_ms);
     }
     return text_starts(row->stored.name, PERSON_ROWS) ||
                    text_starts(row->stored.name, SIGN_OUT_PERSON_ROWS)
@@ -235,7 +252,7 @@ static void run_pass(struct recheck *c, const struct rows *rows)
     c->began_ms = clock_elapsed_ms() + 1;
     c->failed = false;
     for (size_t i = 0; i < rows->count && job_goes_on(c->job); i++) {
-        if (is_over(&rows->list[i], rows, clock_vouch_ms())) {
+        if (is_over(c, &rows->list[i], rows, clock_vouch_ms())) {
             remove_row(c, &rows->list[i]);
             record_row_set(&rows->list[i], PERSON_DIRECTORY, "");
         }

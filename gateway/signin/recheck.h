@@ -5,8 +5,8 @@
  * end if the entry is gone or disabled, or no longer fits a rule that it did.
  * While a directory does not answer, its sessions go on until they expire.
  *
- * It also asks about everybody who has access keys (person_keys.h). These
- * follow the rules that fit, and are removed if the entry is gone or disabled.
+ * It also asks about everybody who has a record (person_keys.h). That follows
+ * the rules that fit, and is removed if the entry is gone or disabled.
  * Finally, it removes the rows of people and of sign-outs that have expired.
  *
  * Threads: start and stop from one thread.

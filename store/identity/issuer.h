@@ -58,12 +58,6 @@ int issuer_check_keys(const void *text, size_t len, struct err *err);
 int issuer_verify(struct issuers *s, const struct record_row *p,
                   const char *key_id, const struct jwt *t, struct err *err);
 
-/* Asks the provider for its time, and gives the latest that it can be by the
- * headers Date and Age of the answer. Returns ERR_UNAVAILABLE if there is no
- * such answer, or if the settings name no document on the issuer's own host. */
-int issuer_ask_time(const struct record_row *p, uint64_t *latest_ms,
-                    struct err *err);
-
 /* ---- the authorization code flow; errors are as above ---- */
 
 /* Sets *@out to the URL of the provider's sign-in page. The caller frees it. */

@@ -11,6 +11,7 @@
 #include "base/units.h"
 #include "policy/iam.h"
 #include "store/identity/access.h"
+#include "store/identity/person_keys.h"
 #include "store/identity/ready_policies.h"
 #include "store/store.h"
 
@@ -136,15 +137,6 @@ const char *person_login_in(const struct record_row *p, const char *name)
     return login[0] != '\0' ? login : name;
 }
 
-bool person_name_is_cut(const char *name)
-{
-    const char *mark = strrchr(name, '~');
-
-    return text_starts(name, NAME_PREFIX) && mark != NULL &&
-           strlen(mark + 1) == NAME_HASH &&
-           strspn(mark + 1, "0123456789abcdef") == NAME_HASH;
-}
-
 int person_claims(const struct record_row *p, const char *subject,
                   const char *login, const char *grant,
                   struct session_claims *out, struct err *err)
@@ -219,6 +211,16 @@ int person_user(const struct store *store, const struct record_row *p,
     return rc;
 }
 
+int person_by_record(const struct store *store, const struct record_row *p,
+                     const struct session_claims *c, struct access_user **out,
+                     struct err *err)
+{
+    struct session_claims now = *c;
+    int rc = person_keys_take_grant(store, p, &now, err);
+
+    return rc != 0 ? rc : person_user(store, p, &now, out, err);
+}
+
 /* ---- people of a directory ---- */
 
 static int read_person(const struct store *store, const struct record_row *p,
@@ -266,7 +268,7 @@ int person_of_session(const struct store *store, const struct session_claims *c,
         rc = check_generation(store, &p, c, now_ms, lasting, err);
     }
     if (rc == 0) {
-        rc = person_user(store, &p, c, out, err);
+        rc = person_by_record(store, &p, c, out, err);
     }
     record_row_free(&p);
     return rc;

@@ -4,7 +4,8 @@
  * who the person is and which of the provider's rules matched at sign-in
  * (struct session_grant). Those rules and their policies are looked up for each
  * request. A person acts in root's account under the name
- * /person:PROVIDER:LOGIN. person_keys.h describes a person's access keys.
+ * /person:PROVIDER:LOGIN. person_keys.h describes a person's record, whose rules
+ * can replace the token's, and the person's access keys.
  *
  * While a person from an LDAP directory has sessions, the catalogue has a row
  * /provider:person:ID, which the leader uses to check that person in the
@@ -76,12 +77,18 @@ int person_claims(const struct record_row *p, const char *subject,
 int person_user(const struct store *store, const struct record_row *p,
                 const struct session_claims *c, struct access_user **out,
                 struct err *err);
+/* Like person_user, but the rules are those of the person's record if that
+ * decides for sessions (person_keys.h). */
+[[nodiscard]] int person_by_record(const struct store *store,
+                                   const struct record_row *p,
+                                   const struct session_claims *c,
+                                   struct access_user **out, struct err *err);
 /* Like person_user, but with @policy, which the result owns. */
 struct access_user *person_with_policy(const struct store *store,
                                        const struct record_row *p,
                                        const struct session_claims *c,
                                        struct iam_policy *policy);
-/* Like person_user, but reads the provider from the local copy of the
+/* Like person_by_record, but reads the provider from the local copy of the
  * catalogue. It also returns ERR_NOT_FOUND if the provider was removed, or if
  * the LDAP directory no longer confirms the person's access. Sets *@lasting to
  * true if the caller may cache the result until the catalogue changes. */
@@ -107,7 +114,5 @@ bool person_revise(const struct record_row *p, struct record_row *person,
 /* Returns the LOGIN in @name if that is /person:PROVIDER:LOGIN for the provider
  * @p, and otherwise @name. */
 const char *person_login_in(const struct record_row *p, const char *name);
-/* Returns true if @name seems to have been shortened, and to lack its login. */
-bool person_name_is_cut(const char *name);
 
 #endif

@@ -1,17 +1,25 @@
-/* person_keys.h: the access keys of people who sign in (person.h).
+/* person_keys.h: the record of a person who signs in (person.h), and the
+ * person's access keys.
  *
- * A person's keys belong to the row /provider:keys:ID, called the person's key
- * row. The row holds the rights that the provider last confirmed, either at a
- * sign-in or at the leader's periodic check of the person in an LDAP directory.
- * A request signed with one of the keys gets these rights, evaluated with the
- * provider's current rules. The keys work only while the provider has the
- * setting "keys", and only for a limited time after the last confirmation.
- * Removing the row removes the keys.
+ * The record is the row /provider:keys:ID, which the first sign-in creates. It
+ * holds the names by which an operator knows the person. It also holds the
+ * rules that the provider last confirmed, either at a sign-in or at the
+ * leader's periodic check of the person in an LDAP directory. The person's keys
+ * and sessions both take their rules from it.
+ *
+ * Only the sessions of an OpenID Connect provider without the setting "keys"
+ * keep the rules of their own token. Programs sign in through such providers,
+ * and many of them can share one subject while their other claims differ.
+ *
+ * The keys belong to the record, so removing it removes them. They work only
+ * while the provider has the setting "keys", only for a limited time after the
+ * last confirmation, and not after a sign-out (sign_out.h).
  *
  * The row has two entries that person.h defines: PERSON_DIRECTORY, even for an
  * OpenID Connect provider, and PERSON_GRANT, which is absent while no rule
  * matches the person. If the provider is an LDAP directory, the row also has
- * PERSON_DN and PERSON_LOGIN. The row's other entries are:
+ * PERSON_DN and PERSON_LOGIN. Without keys, it can be removed after its
+ * PERSON_UNTIL. The row's other entries are:
  *
  *     provider       the name of the provider's row
  *     user           the person's name, /person:PROVIDER:LOGIN
@@ -20,7 +28,9 @@
  *                    finds that to differ from PERSON_DN
  *     context        a session's condition keys (session_token.h), in hex
  *     confirmed_ms   the time of the last confirmation; to save writes, it may
- *                    lag by up to an hour
+ *                    lag by up to an hour; absent if the person has only
+ *                    assumed roles
+ *     clearance      that of the last sign-in (sign_out.h)
  *     issued_ms      when the provider issued the newest token that confirmed
  *                    the person's rights
  *
@@ -36,6 +46,7 @@
 
 struct access_user;
 struct session_claims;
+struct web_token;
 
 #define PERSON_KEY_ROWS PROVIDER_ROWS "keys:"
 #define PERSON_KEYS_USER "user"
@@ -52,9 +63,9 @@ void person_keys_row_of(const struct access_user *u,
  * reads the local copy of the catalogue. */
 int person_keys_check(const struct store *store, const struct session_claims *c,
                       struct err *err);
-/* Creates the row that owns the access keys of the person with the session @c.
- * An existing row is left unchanged, because it may hold newer rights than the
- * session. The call waits for the catalogue. */
+/* Makes sure that the person with the session @c has a record, which a session
+ * of release 0.8.0 may lack. An existing one is left unchanged, because it may
+ * hold newer rights than the session. The call waits for the catalogue. */
 int person_keys_begin(struct store *store, const struct session_claims *c,
                       struct err *err);
 
@@ -64,15 +75,45 @@ int person_keys_begin(struct store *store, const struct session_claims *c,
  * row changed, in which case the caller must store it. */
 bool person_keys_revise(struct record_row *row, const struct session_claims *c,
                         uint64_t now_ms);
-/* Gives a person's access keys the rights that are listed in @c. The function
- * changes the catalogue row that owns the keys, as person_keys_revise does, and
- * waits until the row is stored. @subject identifies the person at the identity
- * provider @p. If the rights come from a token, @issued_ms is the time when the
- * provider issued that token; otherwise it is 0. Nothing changes if the person
- * has no such row, or if a newer token has already updated the row. */
-int person_keys_confirm(struct store *store, const struct record_row *p,
-                        const char *subject, const struct session_claims *c,
-                        uint64_t issued_ms, uint64_t now_ms, struct err *err);
+
+struct person_sign_in {
+    const char *subject; /* identifies the person at the provider */
+    const char *login;   /* as it was typed for a directory; otherwise "" */
+    uint64_t issued_ms;  /* of the token, or 0 for a directory */
+    uint64_t now_ms;
+};
+
+/* Records a sign-in at the provider @p, as person_keys_revise does, and waits
+ * until the record is stored. The rights stay as they are if a newer token has
+ * set them. If @c is NULL, no record is created. */
+[[nodiscard]] int person_keys_confirm(struct store *store,
+                                      const struct record_row *p,
+                                      const struct person_sign_in *in,
+                                      const struct session_claims *c,
+                                      struct err *err);
+/* Records only the names in the token @t, with which a role was assumed. It
+ * waits for the catalogue once a day for each subject. */
+[[nodiscard]] int person_keys_note_names(struct store *store,
+                                         const struct record_row *p,
+                                         const struct web_token *t,
+                                         uint64_t now_ms, struct err *err);
+
+/* Returns true if the sessions of @p take their rules from the record. */
+bool person_keys_rule_sessions(const struct record_row *p);
+/* If they do, this replaces the grant in @c by that of the local record. */
+[[nodiscard]] int person_keys_take_grant(const struct store *store,
+                                         const struct record_row *p,
+                                         struct session_claims *c,
+                                         struct err *err);
+/* Finds the people of @p who have one of the @names, which end with NULL. It
+ * adds the sign_out_hash of each to the list @hashes (provider.h). */
+[[nodiscard]] int person_keys_find(const struct store *store,
+                                   const struct record_row *p,
+                                   const char *const *names, struct buf *hashes,
+                                   struct err *err);
+
+/* Returns true if the record @row is needed only if it has access keys. */
+bool person_keys_is_idle(const struct record_row *row, uint64_t now_ms);
 /* Returns true if @row, which owns a person's access keys, should be removed
  * because the identity provider has not confirmed the person's rights for too
  * long. */

@@ -4,15 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "meta/tables/keys/meta_retired.h"
-#include "store/identity/issuer.h"
 #include "store/identity/person.h"
 #include "store/identity/session.h"
 #include "store/identity/web_token.h"
@@ -20,15 +19,14 @@
 
 #define KEPT_HOURS 2 /* the hour itself, and one for clocks that differ */
 #define SIGNED_OUT "signed_out_ms"
-/* A session lasts 12 hours at most, but some providers' tokens last weeks. */
-#define PERSON_KEPT_MS (90 * DAY_MS)
-/* Most providers' tokens have expired by then. */
-#define UNDATED_MS DAY_MS
+/* The time of the last sign-out that has suspended access keys. Those of
+ * release 0.8.0 and before do not. */
+#define KEYS_SUSPENDED "keys_suspended_ms"
 #define PROVIDER_ARN ":oidc-provider/"
-#define LEAD "lead_ms"
-#define REFUSAL "an administrator has signed this person out; sign in again"
-#define DATE_STEP_MS 1000 /* tokens are dated in whole seconds */
-#define TRIES 8           /* when sign-ins race for the row of a lead */
+#define REFUSAL "an administrator has signed this person out"
+
+/* The leader removes a row after its PERSON_UNTIL. */
+static constexpr uint64_t PERSON_KEPT_MS = 100 * 365 * DAY_MS;
 
 /* ---- all sessions of a person ---- */
 
@@ -44,262 +42,111 @@ static int read_person(const struct store *store, const char *hash, bool local,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-struct sign_out {
-    uint64_t time_ms; /* 0 if there was none */
-    uint64_t lead_ms;
-};
-
-/* Releases up to 0.7.0 have recorded no lead. */
-static struct sign_out sign_out_in(const struct record_row *row)
+int sign_out_person_command(const struct store *store, const char *hash,
+                            struct buf *out, struct err *err)
 {
-    return (struct sign_out){record_row_u64(row, SIGNED_OUT),
-                             record_row_has(row, LEAD)
-                                 ? record_row_u64(row, LEAD)
-                                 : WEB_TOKEN_SKEW_MS};
-}
-
-int sign_out_person_command(const struct store *store,
-                            const struct record_row *p, const char *login,
-                            struct sign_out_made *made, struct buf *out,
-                            struct err *err)
-{
+    [[gnu::cleanup(record_row_free)]] struct record_row row = {};
     const uint64_t now_ms = clock_real_ms();
-    const uint64_t lead_ms = provider_is_directory(p) ? 0 : WEB_TOKEN_SKEW_MS;
-    struct sign_out_made now = {.time_ms = 0};
-    struct record_row row;
-    int rc;
+    int rc = read_person(store, hash, false, &row, err);
 
-    record_row_hash(p->stored.name, login, now.hash);
-    rc = read_person(store, now.hash, false, &row, err);
-    if (rc == 0) {
-        const struct sign_out last = sign_out_in(&row);
-        now.time_ms = larger_u64(now_ms, last.time_ms + 1);
-        /* A second sign-out revives no token that the first has ended. */
-        now.least_lead_ms =
-            larger_u64(now.time_ms, last.time_ms + last.lead_ms) - now.time_ms;
-        record_row_set_u64(&row, SIGNED_OUT, now.time_ms);
-        record_row_set_u64(&row, LEAD, larger_u64(lead_ms, now.least_lead_ms));
-        record_row_set_u64(&row, PERSON_UNTIL, now_ms + PERSON_KEPT_MS);
-        rc = record_row_command(&row, now_ms, out, err);
+    if (rc != 0) {
+        return rc;
     }
-    if (rc == 0) {
-        *made = now;
-    }
-    record_row_free(&row);
-    return rc;
+    const uint64_t time_ms =
+        larger_u64(now_ms, record_row_u64(&row, SIGNED_OUT) + 1);
+    record_row_set_u64(&row, SIGNED_OUT, time_ms);
+    record_row_set_u64(&row, KEYS_SUSPENDED, time_ms);
+    record_row_set_u64(&row, PERSON_UNTIL, now_ms + PERSON_KEPT_MS);
+    /* With this entry, a server of release 0.8.0 would assume less than the
+     * whole tolerance. */
+    record_row_set(&row, "lead_ms", "");
+    return record_row_command(&row, now_ms, out, err);
 }
 
-/* Gives the last sign-out of the person @hash. */
-static int read_sign_out(const struct store *store, const char *hash,
-                         struct sign_out *out, struct err *err)
+/* Gives the time @entry of the person @hash, which is 0 without a sign-out. */
+static int read_time(const struct store *store, const char *hash,
+                     const char *entry, uint64_t *out_ms, struct err *err)
 {
-    struct record_row row;
+    [[gnu::cleanup(record_row_free)]] struct record_row row = {};
     int rc = read_person(store, hash, true, &row, err);
 
-    if (rc == 0) {
-        *out = sign_out_in(&row);
+    if (rc != 0) {
+        return rc;
     }
-    record_row_free(&row);
-    return rc;
-}
-
-static uint64_t clearance_after(const struct sign_out *last)
-{
-    return last->time_ms + 1;
+    *out_ms = record_row_u64(&row, entry);
+    return 0;
 }
 
 int sign_out_clearance(const struct store *store, const struct record_row *p,
                        const char *login, uint64_t *out, struct err *err)
 {
     char hash[RECORD_ROW_HASH + 1];
-    struct sign_out last = {.time_ms = 0};
-    int rc;
+    uint64_t last_ms = 0;
 
     record_row_hash(p->stored.name, login, hash);
-    rc = read_sign_out(store, hash, &last, err);
-    if (rc == 0) {
-        *out = clearance_after(&last);
+    int rc = read_time(store, hash, SIGNED_OUT, &last_ms, err);
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    *out = last_ms + 1;
+    return 0;
+}
+
+static int check_clearance(const struct store *store, const char *hash,
+                           const char *entry, uint64_t clearance,
+                           struct err *err)
+{
+    uint64_t last_ms = 0;
+    int rc = read_time(store, hash, entry, &last_ms, err);
+
+    if (rc != 0 || last_ms == 0 || clearance > last_ms) {
+        return rc;
+    }
+    return err_set(err, ERR_NOT_FOUND, REFUSAL "; sign in again");
+}
+
+int sign_out_check_keys(const struct store *store, const char *hash,
+                        uint64_t clearance, struct err *err)
+{
+    return check_clearance(store, hash, KEYS_SUSPENDED, clearance, err);
 }
 
 static int check_person(const struct store *store, const char *hash,
                         const struct session_claims *c, struct err *err)
 {
-    const uint64_t clearance = c->clearance != 0 ? c->clearance : c->made_ms;
-    struct sign_out last = {.time_ms = 0};
-    int rc = read_sign_out(store, hash, &last, err);
-
-    if (last.time_ms == 0 || clearance > last.time_ms) {
-        return rc;
-    }
-    return err_set(err, ERR_NOT_FOUND, REFUSAL);
+    return check_clearance(store, hash, SIGNED_OUT,
+                           c->clearance != 0 ? c->clearance : c->made_ms, err);
 }
 
 /* ---- the tokens of a person ---- */
 
-static int ask_lead(const struct record_row *p, uint64_t *lead_ms,
-                    struct err *err)
-{
-    uint64_t latest_ms = 0, now_ms;
-    int rc = issuer_ask_time(p, &latest_ms, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    now_ms = clock_real_ms();
-    if (latest_ms > now_ms + WEB_TOKEN_SKEW_MS ||
-        latest_ms + WEB_TOKEN_SKEW_MS < now_ms) {
-        return err_set(err, ERR_UNAVAILABLE,
-                       "the date of its answer is far from this server's");
-    }
-    *lead_ms = latest_ms > now_ms ? latest_ms - now_ms : 0;
-    return 0;
-}
-
-int sign_out_shorten(struct store *store, const struct record_row *p,
-                     const struct sign_out_made *made, struct err *err)
-{
-    struct record_row row;
-    uint64_t lead_ms = 0;
-    int rc = ask_lead(p, &lead_ms, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    rc = read_person(store, made->hash, false, &row, err);
-    if (rc == 0 && sign_out_in(&row).time_ms == made->time_ms) {
-        record_row_set_u64(&row, LEAD,
-                           larger_u64(lead_ms, made->least_lead_ms));
-        rc = record_row_store(store, &row, clock_real_ms(), err);
-    }
-    record_row_free(&row);
-    return rc;
-}
-
-/* @shown_ms includes the step that raise_lead adds. */
-uint64_t sign_out_lead_ms(uint64_t answered_ms, uint64_t shown_ms)
-{
-    bool is_refuted = shown_ms > answered_ms + DATE_STEP_MS;
-
-    return larger_u64(shown_ms, is_refuted ? WEB_TOKEN_SKEW_MS : answered_ms);
-}
-
-/* @day counts from 1970. No provider's row has the name that is hashed here, so
- * the result is not a person's. */
-static int read_lead(const struct store *store, const struct record_row *p,
-                     uint64_t day, bool local, struct record_row *out,
-                     struct err *err)
-{
-    char name[32], hash[RECORD_ROW_HASH + 1];
-
-    snprintf(name, sizeof name, "lead %llu", (unsigned long long)day);
-    record_row_hash(name, p->stored.name, hash);
-    return read_person(store, hash, local, out, err);
-}
-
-/* Raises *@lead_ms to the lead that is recorded for @day. */
-static int find_lead(const struct store *store, const struct record_row *p,
-                     uint64_t day, uint64_t *lead_ms, struct err *err)
-{
-    struct record_row row;
-    int rc = read_lead(store, p, day, true, &row, err);
-
-    if (rc == 0 && record_row_u64(&row, LEAD) > *lead_ms) {
-        *lead_ms = record_row_u64(&row, LEAD);
-    }
-    record_row_free(&row);
-    return rc;
-}
-
-/* The true lead may be a step more than @seen_ms. Recording that much also
- * limits the writes to one for each second of lead. */
-static int raise_lead(struct store *store, const struct record_row *p,
-                      uint64_t seen_ms, uint64_t now_ms, struct err *err)
-{
-    struct record_row row;
-    int rc = read_lead(store, p, now_ms / DAY_MS, false, &row, err);
-
-    if (rc == 0 && record_row_u64(&row, LEAD) < seen_ms) {
-        record_row_set_u64(&row, LEAD, seen_ms + DATE_STEP_MS);
-        /* It outlasts the sign-outs of the next day. */
-        record_row_set_u64(&row, PERSON_UNTIL,
-                           now_ms + PERSON_KEPT_MS + 2 * DAY_MS);
-        rc = record_row_store(store, &row, now_ms, err);
-    }
-    record_row_free(&row);
-    return rc;
-}
-
-/* Records the lead that a token shows. A failure stops no sign-in, because
- * somebody may have to sign in to repair the store. */
-static void note_lead(struct store *store, const struct record_row *p,
-                      uint64_t issued_ms)
-{
-    const uint64_t now_ms = clock_real_ms();
-    const uint64_t seen_ms = issued_ms > now_ms ? issued_ms - now_ms : 0;
-    uint64_t known_ms = 0;
-    struct err err = {{0}};
-    int rc;
-
-    if (seen_ms == 0) {
-        return;
-    }
-    rc = find_lead(store, p, now_ms / DAY_MS, &known_ms, &err);
-    for (int i = 0; i < TRIES && known_ms < seen_ms; i++) {
-        rc = raise_lead(store, p, seen_ms, now_ms, &err);
-        if (!record_row_is_conflict(rc)) {
-            break;
-        }
-    }
-    if (rc != 0) {
-        log_errf(LOG_WARN, "identity provider",
-                 "%s: its clock is ahead, and that cannot be recorded, so a "
-                 "sign-out may miss its newest tokens: %s",
-                 provider_url(p), err.text);
-    }
-}
-
-/* The refusal also hits every later token without a date, so it must end. */
-static int check_undated(const struct sign_out *last, struct err *err)
-{
-    if (clock_real_ms() >= last->time_ms + UNDATED_MS) {
-        return 0;
-    }
-    return err_set(err, ERR_NOT_FOUND,
-                   "an administrator has signed this person out, so a token "
-                   "without the claim iat is refused for a day");
-}
-
-int sign_out_check_token(struct store *store, const struct record_row *p,
+int sign_out_check_token(const struct store *store, const struct record_row *p,
                          struct web_token *t, struct err *err)
 {
     const uint64_t issued_ms = web_token_issued_ms(t);
-    char hash[RECORD_ROW_HASH + 1];
-    struct sign_out last = {.time_ms = 0};
-    uint64_t shown_ms = 0, day;
-    int rc;
 
-    note_lead(store, p, issued_ms);
-    record_row_hash(p->stored.name, t->subject, hash);
-    rc = read_sign_out(store, hash, &last, err);
-    t->clearance = clearance_after(&last);
-    if (rc != 0 || last.time_ms == 0) {
-        return rc;
-    }
     if (issued_ms == 0) {
-        return check_undated(&last, err);
+        return err_set(err, ERR_MISMATCH,
+                       "iat: is missing; OpenID Connect requires this claim, "
+                       "and no sign-out could end the token without it");
     }
-    day = last.time_ms / DAY_MS;
-    for (uint64_t d = day - 1; d <= day + 1 && rc == 0; d++) {
-        rc = find_lead(store, p, d, &shown_ms, err);
-    }
-    if (rc != 0 ||
-        issued_ms > last.time_ms + sign_out_lead_ms(last.lead_ms, shown_ms)) {
+    int rc = sign_out_clearance(store, p, t->subject, &t->clearance, err);
+    if (rc != 0) {
         return rc;
     }
-    return err_set(err, ERR_NOT_FOUND,
-                   REFUSAL ", which may take up to two minutes");
+    CHECK(t->clearance > 0); /* it is one more than the time of a sign-out */
+    const uint64_t last_ms = t->clearance - 1;
+    if (last_ms == 0 || issued_ms > last_ms + WEB_TOKEN_SKEW_MS) {
+        return 0;
+    }
+    /* The wait follows from the token's date, because some providers date their
+     * tokens back. */
+    return err_set(
+        err, ERR_NOT_FOUND,
+        REFUSAL "; sign in again with a token that is at least %llu s newer "
+                "than this one",
+        (unsigned long long)((last_ms + WEB_TOKEN_SKEW_MS - issued_ms) / 1000 +
+                             1));
 }
 
 /* ---- the person of a session ---- */
@@ -329,19 +176,26 @@ static bool hash_web_identity(const struct session *s,
     return true;
 }
 
+void sign_out_hash(const struct session_claims *c,
+                   const struct iam_list *context,
+                   char out[RECORD_ROW_HASH + 1])
+{
+    const char *login = iam_list_find(context, "ldap:username");
+
+    if (login != NULL) {
+        record_row_hash(c->grant.provider, login, out);
+    } else {
+        strcpy(out, c->grant.person);
+    }
+}
+
 /* Returns false unless @s comes from an identity provider. */
 static bool hash_person(const struct session *s, char hash[RECORD_ROW_HASH + 1])
 {
-    const char *login = iam_list_find(&s->context, "ldap:username");
-
     if (s->claims.kind != SESSION_PERSON) {
         return s->claims.kind == SESSION_WEB && hash_web_identity(s, hash);
     }
-    if (login != NULL) {
-        record_row_hash(s->claims.grant.provider, login, hash);
-    } else {
-        strcpy(hash, s->claims.grant.person);
-    }
+    sign_out_hash(&s->claims, &s->context, hash);
     return true;
 }
 

@@ -7,7 +7,9 @@
  * ensures that nothing is added to a row once its hour has passed.
  *
  * A row /provider:signed-out:HASH ends all sessions that one person got from an
- * identity provider before it, and the provider's tokens from before it.
+ * identity provider before it, and the provider's tokens from before it. It
+ * also suspends the person's access keys until the next sign-in. The row stays,
+ * because nothing limits how long a token lasts.
  *
  * Clocks cannot show which came first, because they differ between servers, and
  * a sign-out is dated before it is in force. So a session carries a
@@ -16,19 +18,9 @@
  * ends the sessions whose clearance does not exceed it. A session from before
  * release 0.8.0 has none, and its own time counts instead.
  *
- * A token is dated by the provider's clock, so that row also records the most
- * by which that clock can have been ahead, which is called its *lead*. Rows of
- * the same form record for each day the greatest lead that a token has shown.
- * A token shows only the least that the lead can be, so it can refute the
- * provider's answer, but cannot replace it:
- *
- *   the provider's answer  tokens of these days  the lead that counts
- *   none, or implausible   any                   the whole tolerance
- *   a time                 agree with it         that of the answer
- *   a time                 are further ahead     the whole tolerance
- *
- * A sign-out is first recorded with the whole tolerance, so it is in force
- * before anybody waits for the provider. The answer then shortens the lead.
+ * A token is dated by the provider's clock, which may be ahead by the tolerance
+ * WEB_TOKEN_SKEW_MS. So a token counts as later than a sign-out only if its
+ * date is later by more than that.
  *
  * Threads: any.
  */
@@ -43,6 +35,7 @@
 struct buf;
 struct err;
 struct session;
+struct session_claims;
 struct store;
 struct web_token;
 
@@ -64,35 +57,28 @@ int sign_out_check(const struct store *store, const struct session *s,
  * those sessions would have expired by @now_ms. */
 bool sign_out_is_over(const char *row_name, uint64_t now_ms);
 
-/* Returns the lead that counts, from those that a sign-out and the days around
- * it have recorded. */
-uint64_t sign_out_lead_ms(uint64_t answered_ms, uint64_t shown_ms);
-
-/* What sign_out_shorten must know of a sign-out. */
-struct sign_out_made {
-    char hash[RECORD_ROW_HASH + 1]; /* of the person */
-    uint64_t time_ms;
-    uint64_t least_lead_ms; /* keeps what earlier sign-outs have ended */
-};
-
-/* Like sign_out_command, for all present sessions of a person of the provider
- * @p. @login is a token's subject, or a folded login name in a directory. The
- * row can be removed after its PERSON_UNTIL. */
-int sign_out_person_command(const struct store *store,
-                            const struct record_row *p, const char *login,
-                            struct sign_out_made *made, struct buf *out,
-                            struct err *err);
-/* Asks the OpenID Connect provider @p for its time, and records its lead in the
- * sign-out @made, whose command has been applied. After an error, or if there
- * is a newer sign-out, the row stays as it is. */
-int sign_out_shorten(struct store *store, const struct record_row *p,
-                     const struct sign_out_made *made, struct err *err);
-/* Returns ERR_NOT_FOUND if the verified token @t of the provider @p was issued
- * before its subject was signed out, or if it has no date and that sign-out is
- * less than a day old. It waits for the catalogue only if it has a greater lead
- * to record. It sets the clearance of @t. */
-int sign_out_check_token(struct store *store, const struct record_row *p,
-                         struct web_token *t, struct err *err);
+/* Computes the HASH of a person's sign-outs from the claims @c and the
+ * condition keys @context of one of the person's sessions. */
+void sign_out_hash(const struct session_claims *c,
+                   const struct iam_list *context,
+                   char out[RECORD_ROW_HASH + 1]);
+/* Like sign_out_command, for the person @hash. That is the record_row_hash of
+ * the provider's row and of a token's subject, or of a folded login name in a
+ * directory. */
+[[nodiscard]] int sign_out_person_command(const struct store *store,
+                                          const char *hash, struct buf *out,
+                                          struct err *err);
+/* Returns ERR_NOT_FOUND if the person @hash was signed out after the sign-in
+ * that had @clearance, so that the person's access keys are suspended. */
+[[nodiscard]] int sign_out_check_keys(const struct store *store,
+                                      const char *hash, uint64_t clearance,
+                                      struct err *err);
+/* Returns ERR_NOT_FOUND if the verified token @t of the provider @p may have
+ * been issued before its subject was signed out, and ERR_MISMATCH if it has no
+ * date. It sets the clearance of @t. */
+[[nodiscard]] int sign_out_check_token(const struct store *store,
+                                       const struct record_row *p,
+                                       struct web_token *t, struct err *err);
 /* Gets the clearance of a session that the person @login of the directory @p
  * begins now. */
 int sign_out_clearance(const struct store *store, const struct record_row *p,

@@ -316,6 +316,9 @@ static void give_by_token(struct request *r, const struct sts_form *f)
             give_by_rules(r, f, &provider);
         } else {
             give_session(r, f, SESSION_WEB);
+            if (r->status == 200) {
+                sts_person_note_names(r, &provider, &token);
+            }
         }
         r->web = NULL;
     }

@@ -34,25 +34,42 @@ static bool answer(struct request *r, int rc, const struct err *err)
     return rc == 0;
 }
 
-/* A sign-in also tells the person's access keys which rules now fit, even if
- * none does. */
-static bool take_person(struct request *r, const struct record_row *p,
-                        const char *subject, const char *login,
-                        const struct buf *grant, uint64_t issued_ms,
-                        struct session_claims *c)
+/* If no right depends on the record, a failure stops no sign-in, because
+ * somebody may have to sign in to repair the store. */
+static void log_unrecorded(const struct record_row *p, const struct err *err)
 {
-    struct err err = {{0}}, unnoted = {{0}};
-    int rc = person_claims(p, subject, login, (char *)grant->data, c, &err);
-    int noted = person_keys_confirm(r->store, p, subject, rc == 0 ? c : NULL,
-                                    issued_ms, r->time_ms, &unnoted);
+    log_errf(LOG_WARN, "identity provider",
+             "%s: a sign-in cannot be recorded, so a sign-out may find the "
+             "person only by the claim sub: %s",
+             provider_label(p), err->text);
+}
 
-    if (noted != 0) {
-        return answer(r, noted, &unnoted);
-    }
-    if (rc == 0) {
-        rc = person_user(r->store, p, c, &r->user, &err);
+/* @c is NULL if no rule fits. Returns false if an error reply was sent. */
+static bool record_sign_in(struct request *r, const struct record_row *p,
+                           const struct person_sign_in *in,
+                           const struct session_claims *c)
+{
+    struct err err = {{0}};
+    int rc = person_keys_confirm(r->store, p, in, c, &err);
+
+    if (rc != 0 && c != nullptr && !person_keys_rule_sessions(p)) {
+        log_unrecorded(p, &err);
+        return true;
     }
     return answer(r, rc, &err);
+}
+
+/* A sign-in also tells the person's record which rules now fit, even if none
+ * does. */
+static bool take_person(struct request *r, const struct record_row *p,
+                        const struct person_sign_in *in, const char *name,
+                        const struct buf *grant, struct session_claims *c)
+{
+    struct err err = {{0}};
+    int rc = person_claims(p, in->subject, name, (char *)grant->data, c, &err);
+
+    return record_sign_in(r, p, in, rc == 0 ? c : NULL) && answer(r, rc, &err) &&
+           answer(r, person_by_record(r->store, p, c, &r->user, &err), &err);
 }
 
 /* ---- by a token ---- */
@@ -86,20 +103,28 @@ bool sts_person_by_token(struct request *r, const struct record_row *p,
 {
     struct buf grant = {0}, context = {0};
     struct err err = {{0}};
-    uint64_t issued_ms = web_token_issued_ms(t);
+    const struct person_sign_in in = {t->subject, "", web_token_issued_ms(t),
+                                      r->time_ms};
     int rc = sts_person_grant(r->store, p, t, &grant, &err);
-    bool good;
 
-    if (rc == ERR_DENIED) { /* it is unknown which rules fit */
-        person_keys_confirm(r->store, p, t->subject, NULL, issued_ms,
-                            r->time_ms, NULL);
-    }
     web_token_person_context(t, &context);
-    good = answer(r, rc, &err) && sts_web_keep(r, &context, c) &&
-           take_person(r, p, t->subject, t->subject, &grant, issued_ms, c);
+    /* After ERR_DENIED it is unknown which rules fit, so none does. */
+    const bool good = (rc != ERR_DENIED || record_sign_in(r, p, &in, NULL)) &&
+                      answer(r, rc, &err) && sts_web_keep(r, &context, c) &&
+                      take_person(r, p, &in, t->subject, &grant, c);
     buf_free(&context);
     buf_free(&grant);
     return good;
+}
+
+void sts_person_note_names(struct request *r, const struct record_row *p,
+                           const struct web_token *t)
+{
+    struct err err = {{0}};
+
+    if (person_keys_note_names(r->store, p, t, r->time_ms, &err) != 0) {
+        log_unrecorded(p, &err);
+    }
 }
 
 /* ---- by an authorization code ---- */
@@ -235,6 +260,7 @@ static bool admit(struct request *r, const struct sts_form *f,
 {
     struct buf grant = {0}, context = {0};
     struct err err = {{0}};
+    const struct person_sign_in in = {who->dn, f->login, 0, r->time_ms};
     bool good;
 
     directory_context(who, &context);
@@ -244,7 +270,7 @@ static bool admit(struct request *r, const struct sts_form *f,
         answer(r,
                sign_out_clearance(r->store, p, who->name, &c->clearance, &err),
                &err) &&
-        take_person(r, p, who->dn, who->name, &grant, 0, c) &&
+        take_person(r, p, &in, who->name, &grant, c) &&
         answer(r, person_record(r->store, p, who->dn, f->login, c, &err), &err);
     buf_free(&context);
     buf_free(&grant);

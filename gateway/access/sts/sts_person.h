@@ -42,4 +42,9 @@ bool sts_person_redeem(struct request *r, const struct sts_form *f,
                        struct buf *text, struct web_token *t,
                        struct record_row *p);
 
+/* Records who has assumed a role with the token @t of the provider @p, so that
+ * a sign-out finds that person by name. A failure is only logged. */
+void sts_person_note_names(struct request *r, const struct record_row *p,
+                           const struct web_token *t);
+
 #endif

@@ -181,7 +181,7 @@ static int read_record(struct request *r, const char *user,
     }
     rc = identities_read(r, &iam_users, user, &found, record, err);
     meta_user_free(&found);
-    /* A person gets a row only with the first key. */
+    /* A session of release 0.8.0 gets its record with the first key. */
     return rc == ERR_NOT_FOUND && person_keys_is_row(user) ? 0 : rc;
 }
 

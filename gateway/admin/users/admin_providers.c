@@ -15,16 +15,14 @@
 #include "gateway/access/sts/sts_web.h"
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/admin/users/admin_sign_out.h"
 #include "gateway/http/admin_input.h"
-#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/signin/directory.h"
-#include "gateway/signin/dn.h"
 #include "gateway/signin/provider_settings.h"
 #include "gateway/signin/signin.h"
 #include "meta/tables/users/command_user.h"
 #include "store/identity/person.h"
-#include "store/identity/sign_out.h"
 #include "store/identity/web_token.h"
 #include "store/store.h"
 
@@ -140,81 +138,6 @@ static int change(struct request *r, const char *which,
         "the provider is being changed by other requests; try again");
 }
 
-/* Returns the name that the sessions of @login carry, which the caller frees.
- * A person may sign in by another one, such as a mail address. A sign-out must
- * also work if the directory is down, or has deleted the person. */
-static char *name_in_directory(struct request *r, const struct record_row *p,
-                               const char *login)
-{
-    struct directory_person who = {.dn = NULL};
-    struct err why = {{0}};
-    int rc =
-        signin_ask_directory(r->gateway->signin, p, login, NULL, &who, &why);
-    char *name;
-
-    if (rc == 0 || who.disabled) {
-        name = mem_strdup(who.name);
-    } else {
-        notices_add(r,
-                    "the directory does not confirm this login name (%s), and "
-                    "a misspelt one ends no session",
-                    why.text);
-        name = dn_fold(login, strlen(login));
-    }
-    directory_person_free(&who);
-    return name;
-}
-
-/* A sign-out must also work if the provider is down. */
-static void shorten_wait(struct request *r, const struct record_row *p,
-                         const struct sign_out_made *made)
-{
-    struct err why = {{0}};
-
-    if (sign_out_shorten(r->store, p, made, &why) != 0) {
-        notices_add(r,
-                    "the provider's time is unknown (%s), so the person's "
-                    "tokens of the next two minutes are refused too",
-                    why.text);
-    }
-}
-
-static int sign_out_of(struct request *r, const struct record_row *p,
-                       const char *user, struct err *err)
-{
-    struct sign_out_made made;
-    char *name = NULL;
-    int rc;
-
-    if (person_name_is_cut(user)) {
-        notices_add(r,
-                    "a name that was shortened ends no session; give the "
-                    "whole login name or claim sub");
-    }
-    user = person_login_in(p, user);
-    if (provider_is_directory(p)) {
-        name = name_in_directory(r, p, user);
-    } else {
-        notices_add(r,
-                    "the store has no list of this provider's people, so check "
-                    "the name: it ends no session unless it is exactly the "
-                    "person's claim sub, or the name in the audit log");
-    }
-    notices_add(r,
-                "any access keys of the person, and sessions at other sites, "
-                "still work; use godwit key rm, and repeat this at each site");
-    rc = sign_out_person_command(r->store, p, name != NULL ? name : user, &made,
-                                 &r->command, err);
-    free(name);
-    if (rc == 0) {
-        rc = request_propose_wait(r, NULL, err);
-    }
-    if (rc == 0 && !provider_is_directory(p)) {
-        shorten_wait(r, p, &made);
-    }
-    return rc;
-}
-
 static int sign_out(struct request *r, struct err *err)
 {
     const char *which = admin_member_text(r, "provider", "");
@@ -223,7 +146,7 @@ static int sign_out(struct request *r, struct err *err)
     int rc = provider_find(r->store, which, &p, err);
 
     if (rc == 0) {
-        rc = sign_out_of(r, &p, user, err);
+        rc = admin_sign_out(r, &p, user, err);
     }
     record_row_free(&p);
     return rc;

@@ -388,7 +388,7 @@ def test_an_administrator_signs_a_person_out_by_the_login_name(store, raw, offic
     rule(store, group_dn("posix"), "readonly")
     ann, bob = session(raw, "ann"), session(raw, "bob")
     assert ann.may() == bob.may() == "get"
-    assert b"misspelt" in store.cli("provider", "sign-out", "office", "--user", "Bbo").stderr
-    assert b"misspelt" not in store.cli("provider", "sign-out", "office", "--user", "Bob").stderr
+    assert "does not confirm" in failure(store, "sign-out", "office", "--user", "Bbo")
+    store.cli("provider", "sign-out", "office", "--user", "Bob")
     assert bob.request("GET", "/photos/x").status != 200
     assert ann.may() == session(raw, "bob").may() == "get"

@@ -120,7 +120,7 @@ def test_an_older_token_does_not_restore_the_rights_of_keys(store, issuer, sign_
     older = issuer.token(sub="zoe", groups=["admins"], iat=int(time.time()) - 60)
     key = key_in(store, post(sign_in("zoe", "admins")))
     sign_in("zoe", "readers")
-    assert Session(store.raw(), by_token(store.raw(), older)).may() == "get put admin"
+    assert Session(store.raw(), by_token(store.raw(), older)).may() == "get"
     assert may(key.raw) == "get"
 
 

@@ -4,7 +4,6 @@ else (M4), needs no provider to start (M2), and can end a session at once (M6).
 Method: requests as MinIO's clients and the console send them, with a provider on
 this machine.
 """
-import concurrent.futures
 import contextlib
 import json
 import os
@@ -342,103 +341,6 @@ def test_the_server_starts_while_the_provider_hangs(store, raw, corp):
     assert session(raw, corp, groups=["readers"]).may() == "get"
 
 
-def test_an_administrator_ends_the_sessions_of_one_person(store, raw, iam, corp):
-    provider_arn = iam.list_open_id_connect_providers()["OpenIDConnectProviderList"][0]["Arn"]
-    role = iam.create_role(RoleName="leaving", AssumeRolePolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [
-        {"Effect": "Allow", "Principal": {"Federated": provider_arn}, "Action": "sts:AssumeRoleWithWebIdentity"}]}))["Role"]
-    iam.attach_role_policy(RoleName="leaving", PolicyArn="arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess")
-    ways = {}, {"RoleArn": role["Arn"], "RoleSessionName": "work"}
-    tokens = {who: corp.token(sub=who, groups=["readers"]) for who in ("Leaver", "stayer")}
-    sessions = [Session(raw, by_token(raw, token, **way)) for token in tokens.values() for way in ways]
-    assert [s.may() for s in sessions] == ["get"] * 4
-
-    said = store.cli("provider", "sign-out", "corp", "--user", "Leaver").stderr
-    assert b"access keys" in said and b"other sites" in said
-    assert [s.request("GET", "/photos/x").status == 200 for s in sessions] == [False, False, True, True]
-    for way in ways:
-        assert "signed this person out" in refusal(by_token(raw, tokens["Leaver"], **way))[1]
-    eventually(lambda: by_token(raw, corp.token(sub="Leaver", groups=["readers"])).status == 200)
-    assert session(raw, corp, sub="Leaver", groups=["readers"]).may() == "get"
-
-    store.cli("provider", "sign-out", "corp", "--user", "/person:other:stayer")
-    assert sessions[2].may() == "get"
-    store.cli("provider", "sign-out", "corp", "--user", "/person:corp:stayer")
-    assert not any(s.request("GET", "/photos/x").status == 200 for s in sessions)
-
-    assert b"claim sub" in store.cli("provider", "sign-out", "corp", "--user", "Laever").stderr
-    for wrong in ["corp"], ["nobody", "--user", "Leaver"]:
-        assert store.cli("provider", "sign-out", *wrong, check=False).returncode != 0
-
-
-def test_a_sign_out_ends_the_unused_tokens_of_a_provider_whose_clock_is_ahead(store, raw, request, tmp_path):
-    """Each clock jumps after a first sign-in, and the tokens are used once they no longer lie in the future."""
-    issuers = {name: Issuer(algorithm="ES256") for name in ("direct", "cached", "given", "failing", "proxied")}
-    (tmp_path / "keys").write_text(json.dumps(issuers["given"].key_set()))
-    for name, issuer in issuers.items():
-        request.addfinalizer(issuer.stop)
-        keys = ["--jwks", str(tmp_path / "keys")] * (name == "given")
-        store.cli("provider", "add", name, "--oidc", issuer.url, "--client-id", "godwit", *PATIENT, *keys)
-        request.addfinalizer(lambda name=name: store.cli("provider", "rm", name))
-        store.cli("provider", "map", name, "--claim", "sub=ann", "--attach", "readonly")
-        assert by_token(raw, issuer.token()).status == 200
-        issuer.shift = 3
-    issuers["cached"].age = 50
-    issuers["failing"].redirect = issuers["failing"].url
-    # This token shows that the proxy's date is not the provider's, but shows only half of the difference.
-    issuers["proxied"].shift, issuers["proxied"].proxied = 60, True
-    assert by_token(raw, issuers["proxied"].token(iat=int(time.time()) + 30)).status == 200
-
-    unused, warned = {}, set()
-    for name, issuer in issuers.items():
-        unused[name] = issuer.token()
-        if b"two minutes" in store.cli("provider", "sign-out", name, "--user", "ann").stderr:
-            warned.add(name)
-    signed_out = time.time()
-    store.restart()
-    issuers["failing"].redirect = None
-    eventually(lambda: time.time() > signed_out + 3)
-    replies = {name: by_token(raw, token) for name, token in unused.items()}
-    assert [name for name, reply in replies.items() if b"signed this person out" not in reply.body] == []
-    assert warned == {"given", "failing"} and issuers["given"].asked == []
-    for name in "direct", "cached":
-        eventually(lambda name=name: by_token(raw, issuers[name].token()).status == 200)
-
-
-def test_a_sign_out_is_in_force_before_the_provider_has_answered(store, raw, corp):
-    token = corp.token(sub="hasty", groups=["readers"])
-    hasty = Session(raw, by_token(raw, token))
-    asked = len(corp.asked)
-    corp.hangs.clear()
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        try:
-            command = pool.submit(store.cli, "provider", "sign-out", "corp", "--user", "hasty")
-            eventually(lambda: len(corp.asked) > asked)
-            assert hasty.request("GET", "/photos/x").status == 403
-            assert "signed this person out" in refusal(by_token(raw, token))[1]
-        finally:
-            corp.hangs.set()
-    assert b"two minutes" not in command.result().stderr
-    assert "signed this person out" in refusal(by_token(raw, token))[1]
-    eventually(lambda: by_token(raw, corp.token(sub="hasty", groups=["readers"])).status == 200)
-
-
-def test_a_sign_out_refuses_tokens_without_a_date_for_a_day(make_server, provider, tmp_path):
-    clock = WallClock(tmp_path)
-    store = make_server(env=clock.env())
-    store.cli("provider", "add", "corp", "--oidc", provider.url, "--client-id", "godwit", *PATIENT)
-    rule(store, "groups=readers", "readonly")
-
-    def sign_in(who):
-        return by_token(store.raw(), provider.token(sub=who, groups=["readers"], iat=None, exp=int(time.time()) + 48 * 3600))
-    assert sign_in("leaver").status == 200
-    store.cli("provider", "sign-out", "corp", "--user", "leaver")
-    assert (sign_in("leaver").status, sign_in("stayer").status) == (400, 200)
-    clock.set(23 * 3600)
-    assert "without the claim iat" in refusal(sign_in("leaver"))[1]
-    clock.set(25 * 3600)
-    assert sign_in("leaver").status == 200
-
-
 def test_a_sign_out_ends_the_sessions_before_it_whatever_their_times_are(make_server, provider, tmp_path):
     """A session is dated later if another server's clock is ahead, or if it began while the sign-out was being recorded."""
     clock = WallClock(tmp_path)
@@ -448,13 +350,8 @@ def test_a_sign_out_ends_the_sessions_before_it_whatever_their_times_are(make_se
     raw, sessions = store.raw(), []
     for behind_s in 30, 60:
         clock.set(0)
-        sessions.append(Session(raw, eventually(lambda: admitted(raw, provider))))
-        assert [session.request("GET", "/photos/x").status for session in sessions] == [403] * (len(sessions) - 1) + [200]
+        sessions.append(session(raw, provider, sub="leaver", groups=["readers"], iat=int(time.time()) + 100 * len(sessions)))
+        assert [one.request("GET", "/photos/x").status for one in sessions] == [403] * (len(sessions) - 1) + [200]
         clock.set(-behind_s)
         store.cli("provider", "sign-out", "corp", "--user", "leaver")
-        assert {session.request("GET", "/photos/x").status for session in sessions} == {403}
-
-
-def admitted(raw, provider):
-    reply = by_token(raw, provider.token(sub="leaver", groups=["readers"]))
-    return reply if reply.status == 200 else None
+        assert {one.request("GET", "/photos/x").status for one in sessions} == {403}

@@ -141,8 +141,26 @@ static int use_key(struct world *w)
 
 static void confirm(struct world *w, struct session_claims *c, uint64_t ms)
 {
-    assert_int_equal(
-        person_keys_confirm(&w->store, &w->provider, DN, c, 0, ms, NULL), 0);
+    const struct person_sign_in in = {
+        DN, "ann", provider_is_directory(&w->provider) ? 0 : ms, ms};
+
+    assert_int_equal(person_keys_confirm(&w->store, &w->provider, &in, c, NULL),
+                     0);
+}
+
+static void a_record_is_idle_once_its_sessions_have_expired(void **state)
+{
+    struct world *w = *state;
+    struct session_claims c;
+    struct record_row row;
+
+    add_provider(w, PROVIDER_DIRECTORY_ROWS "office");
+    sign_in(w, DAY_MS, &c);
+    confirm(w, &c, DAY_MS);
+    read_only_row(w, PERSON_KEY_ROWS, &row);
+    assert_false(person_keys_is_idle(&row, c.expires_ms));
+    assert_true(person_keys_is_idle(&row, c.expires_ms + 2 * HOUR_MS));
+    record_row_free(&row);
 }
 
 /* Confirmations are dated back, so the test never waits. */
@@ -194,6 +212,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_sign_in_overtakes_the_removal_of_its_row),
+        TEST(a_record_is_idle_once_its_sessions_have_expired),
         TEST(keys_stop_a_day_after_the_directory_last_answered),
         TEST(keys_stop_30_days_after_the_last_token),
     };

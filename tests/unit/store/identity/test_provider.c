@@ -97,15 +97,6 @@ static void a_sign_out_outlasts_its_session(void **state)
     assert_false(sign_out_is_over(PROVIDER_DIRECTORY_ROWS "1", 12 * HOUR_MS));
 }
 
-static void a_token_can_refute_the_providers_answer(void **state)
-{
-    (void)state;
-    assert_int_equal(sign_out_lead_ms(WEB_TOKEN_SKEW_MS, 0), WEB_TOKEN_SKEW_MS);
-    assert_int_equal(sign_out_lead_ms(5000, 0), 5000);
-    assert_int_equal(sign_out_lead_ms(5000, 6000), 6000);
-    assert_int_equal(sign_out_lead_ms(5000, 6001), WEB_TOKEN_SKEW_MS);
-}
-
 /* ---- keys ---- */
 
 /* A P-256 key, and a token that it signed. */
@@ -203,7 +194,6 @@ int main(void)
         cmocka_unit_test(a_public_issuer_needs_a_subject),
         cmocka_unit_test(only_a_rule_that_no_longer_fits_ends_sessions),
         cmocka_unit_test(a_sign_out_outlasts_its_session),
-        cmocka_unit_test(a_token_can_refute_the_providers_answer),
         cmocka_unit_test(keys_are_fetched_as_promised),
     };
 
