@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/units.h"
@@ -53,6 +54,39 @@ int person_policy(const struct store *store, const char *name, char **out,
         return err_set(err, ERR_NOT_FOUND, "there is no policy %.128s", name);
     }
     *out = mem_strdup(text);
+    return 0;
+}
+
+static bool has_deny(const char *document)
+{
+    struct json_tree *tree = json_tree_of(document);
+    const struct json_node *all = json_at(json_tree_root(tree), "Statement");
+    bool found = all == nullptr; /* what cannot be read may deny */
+
+    for (const struct json_node *n = found ? nullptr : json_tree_first(all);
+         n != nullptr && !found; n = json_tree_next(all, n)) {
+        found = json_is_text(n, "Effect", "Deny");
+    }
+    json_tree_free(tree);
+    return found;
+}
+
+int person_policies_deny(const struct store *store, const char *names,
+                         bool *out, struct err *err)
+{
+    bool found = false;
+
+    for (char *name; (name = provider_list_next(&names)) != nullptr;) {
+        char *document = nullptr;
+        int rc = person_policy(store, name, &document, err);
+        free(name);
+        if (rc != 0) {
+            return rc;
+        }
+        found = found || has_deny(document);
+        free(document);
+    }
+    *out = found;
     return 0;
 }
 

@@ -61,6 +61,10 @@ bool person_is(const struct access_user *u);
  * (ready_policies.h). Returns ERR_NOT_FOUND if there is no such policy. */
 int person_policy(const struct store *store, const char *name, char **out,
                   struct err *err);
+/* Finds out whether one of the policies in the list @names has a Deny. */
+[[nodiscard]] int person_policies_deny(const struct store *store,
+                                       const char *names, bool *out,
+                                       struct err *err);
 
 /* Fills in @out->user and @out->grant for the new session of a person who has
  * signed in. @subject identifies the person at the provider @p, and @login is

@@ -272,18 +272,25 @@ static void add_names(const struct json_node *claim, struct buf *named)
     }
 }
 
-/* A private Google account can be opened with any address, and stays verified
- * after its holder has lost that mailbox. Google knows the present holder only
- * for Gmail and for Workspace accounts, which have the claim "hd". */
-static bool vouches(const struct record_row *p, const struct web_token *t,
-                    const char *claim)
+static bool has_claim_of(const struct web_token *t,
+                         const struct provider_rule *rule)
 {
-    if (!web_token_vouches(t, claim)) {
-        return false;
+    const struct json_node *claim =
+        find_claim(json_tree_root(t->claims), rule->claim);
+
+    return claim != nullptr && has_value(claim, rule->value);
+}
+
+void provider_doubtful_rules(const struct record_row *p,
+                             const struct web_token *t, struct buf *out)
+{
+    struct provider_rule rule;
+
+    for (size_t at = 0; provider_next_rule(&p->record, &at, &rule);) {
+        if (has_claim_of(t, &rule) && !web_token_vouches(t, rule.claim)) {
+            provider_list_add(out, rule.id);
+        }
     }
-    return !is_at(p, WEB_GOOGLE) || strcmp(claim, "email") != 0 ||
-           web_token_text(t, "hd")[0] != '\0' ||
-           text_ends(web_token_text(t, "email"), "@gmail.com");
 }
 
 int provider_fit_token(const struct record_row *p, const struct web_token *t,
@@ -298,9 +305,7 @@ int provider_fit_token(const struct record_row *p, const struct web_token *t,
         if (check_present(claims, rule.claim, err) != 0) {
             return ERR_DENIED;
         }
-        claim = find_claim(claims, rule.claim);
-        if (claim != NULL && vouches(p, t, rule.claim) &&
-            has_value(claim, rule.value)) {
+        if (has_claim_of(t, &rule) && web_token_vouches(t, rule.claim)) {
             provider_list_add(grant, rule.id);
         }
     }

@@ -111,6 +111,10 @@ int provider_check_claim(const struct record_row *p, const char *match,
  * claim. */
 int provider_fit_token(const struct record_row *p, const struct web_token *t,
                        struct buf *grant, struct buf *named, struct err *err);
+/* Appends to @out the ids of the rules that would match @t if it vouched for
+ * its address (web_token_vouches). */
+void provider_doubtful_rules(const struct record_row *p,
+                             const struct web_token *t, struct buf *out);
 /* Appends the names of a person's policies to the comma-separated list @out.
  * @grant lists the rules that matched the person at sign-in, and any policies
  * that the person's token named. The function looks up those rules in the

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
@@ -174,7 +175,7 @@ static int read_claims(struct web_token *t, struct err *err)
     }
     for (const struct json_node *n = root->first; n != NULL && rc == 0;
          n = n->next) {
-        rc = add_claim(t, n, err);
+        rc = web_token_vouches(t, n->name) ? add_claim(t, n, err) : 0;
     }
     return rc == 0 ? add_tags(t, err) : rc;
 }
@@ -297,13 +298,46 @@ const char *web_token_text(const struct web_token *t, const char *claim)
     return json_text_or(json_tree_root(t->claims), claim, "");
 }
 
+/* Returns true if the token has one of the @flags, and all that it has are set.
+ */
+static bool affirms(const struct web_token *t, const char *const *flags)
+{
+    bool has_one = false;
+
+    for (; *flags != nullptr; flags++) {
+        const struct json_node *n =
+            json_tree_member(json_tree_root(t->claims), *flags);
+        if (n == nullptr) {
+            continue;
+        }
+        const char *text = web_scalar(n);
+        if (text == nullptr || !names_have(STRINGS("true", "1"), text)) {
+            return false;
+        }
+        has_one = true;
+    }
+    return has_one;
+}
+
+/* A private Google account can be opened with any address, and stays verified
+ * after its holder has lost that mailbox. Google knows the present holder only
+ * for Gmail and for Workspace accounts, which have the claim "hd". */
+static bool knows_holder(const struct web_token *t)
+{
+    return strcmp(web_address(t->issuer), WEB_GOOGLE) != 0 ||
+           web_token_text(t, "hd")[0] != '\0' ||
+           text_ends(web_token_text(t, "email"), "@gmail.com");
+}
+
 bool web_token_vouches(const struct web_token *t, const char *claim)
 {
-    const struct json_node *n =
-        json_tree_member(json_tree_root(t->claims), "email_verified");
-
-    return strcmp(claim, "email") != 0 || n == NULL || n->kind == JSON_TRUE ||
-           strcmp(n->text, "true") == 0;
+    if (text_ieq(claim, "phone_number")) {
+        return affirms(t, STRINGS("phone_number_verified"));
+    }
+    /* Entra never sends email_verified, and has xms_edov in its place. */
+    return !text_ieq(claim, "email") ||
+           (affirms(t, STRINGS("email_verified", "xms_edov")) &&
+            knows_holder(t));
 }
 
 /* ---- the session ---- */

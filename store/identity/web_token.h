@@ -86,7 +86,8 @@ const char *web_scalar(const struct json_node *n);
 /* Returns the value of @claim, or "" if it is missing or is not a string. */
 const char *web_token_text(const struct web_token *t, const char *claim);
 /* Returns true if the claim called @claim can be trusted. All claims are
- * trusted, except for an "email" claim that the token marks as unverified. */
+ * trusted, except for an email address or a phone number that the token does
+ * not call verified. Such a claim is no condition key either. */
 bool web_token_vouches(const struct web_token *t, const char *claim);
 
 /* Appends the token's subject, audience, provider and session tags to @out, as

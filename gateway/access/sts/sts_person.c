@@ -74,6 +74,36 @@ static bool take_person(struct request *r, const struct record_row *p,
 
 /* ---- by a token ---- */
 
+static int refuse_unverified(struct err *err)
+{
+    return err_set(err, ERR_DENIED,
+                   "a sign-in rule names the address in this token, but the "
+                   "provider does not vouch for it with email_verified, "
+                   "xms_edov or phone_number_verified");
+}
+
+/* An unverified address matches no rule. That must not free its holder from a
+ * Deny, and whoever gets nothing because of it is told why. */
+static int validate_address(const struct store *store,
+                            const struct record_row *p,
+                            const struct web_token *t, const struct buf *grant,
+                            struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf rules = {}, policies = {};
+
+    provider_doubtful_rules(p, t, &rules);
+    if (rules.len == 0) {
+        return 0;
+    }
+    if (grant->len == 0) {
+        return refuse_unverified(err);
+    }
+    provider_policies(p, (const char *)rules.data, &policies);
+    bool denies = false;
+    int rc = person_policies_deny(store, (const char *)policies.data, &denies, err);
+    return denies ? refuse_unverified(err) : rc;
+}
+
 /* As in MinIO, the policy claim may also name policies of other stores. */
 int sts_person_grant(const struct store *store, const struct record_row *p,
                      const struct web_token *t, struct buf *grant,
@@ -95,7 +125,7 @@ int sts_person_grant(const struct store *store, const struct record_row *p,
         free(name);
     }
     buf_free(&named);
-    return rc;
+    return rc != 0 ? rc : validate_address(store, p, t, grant, err);
 }
 
 bool sts_person_by_token(struct request *r, const struct record_row *p,

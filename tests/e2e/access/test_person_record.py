@@ -138,3 +138,17 @@ def test_a_sign_out_ends_all_earlier_tokens_and_suspends_the_keys(store, issuer)
     finally:
         store.clock.set(0)
     assert key.get("photos", "x").status == 200
+
+
+@pytest.mark.parametrize("flags, verified", [
+    ({"email_verified": True}, True), ({"email_verified": "true"}, True), ({"xms_edov": True}, True), ({"xms_edov": "1"}, True),
+    ({}, False), ({"email_verified": False}, False), ({"xms_edov": False}, False), ({"email_verified": True, "xms_edov": False}, False)])
+def test_an_unverified_address_gives_nothing_and_escapes_no_deny(store, issuer, role, flags, verified):
+    def answer(name, *groups, **way):
+        return by_token(store.raw(), issuer.token(sub=name, email=f"{name}@example.org", groups=groups, **flags), **way)
+    for name, policy in ("boss", "readwrite"), ("banned", "barred"):
+        store.cli("provider", "map", "corp", "--claim", f"email={name}@example.org", "--attach", policy)
+    assert Session(store.raw(), answer("boss", "readers")).may() == ("get put" if verified else "get")
+    assert answer("boss", **role).status == (200 if verified else 403)
+    for reply in answer("boss"), answer("banned", "writers"):
+        assert reply.status == 200 if verified else "does not vouch" in refusal(reply)[1]
