@@ -61,10 +61,9 @@ const COLUMNS = [["Access key"], ["Restrictions"], ["Last used", "side"], ["Crea
 const cells = (key, query = {}) => [h("code", {}, key.access_key), termsOf(key),
   key.used_ms > 0 ? time(key.used_ms) : "Not recorded", time(key.created_ms),
   [small("Rotate", key.access_key, () => rotate(key.access_key, query)),
-    small("Delete", key.access_key, async () => sure("Delete", key.access_key,
+    small("Delete", key.access_key, () => sure("Delete", key.access_key,
       "Requests and sessions that use this key stop working at once.",
-      () => admin("DELETE", "keys", { access_key: key.access_key, ...query }), location.hash,
-      (await admin("GET", "keys", { removal: key.access_key, ...query }).catch(() => null))?.notices))]];
+      () => admin("DELETE", "keys", { access_key: key.access_key, ...query }), location.hash))]];
 
 /** @param {Key[]} keys @param {object} [query] */
 export const keyTable = (keys, query) =>

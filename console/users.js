@@ -125,10 +125,9 @@ async function one(full, signal) {
 
   return { title: name, content: [
     crumbs(["Users and groups", "#/users"], [name]),
-    head(name, button(`Delete ${user.kind === "tenant" ? "tenant" : kind ?? "user"}`, async () => sure("Delete", name,
+    head(name, button(`Delete ${user.kind === "tenant" ? "tenant" : kind ?? "user"}`, () => sure("Delete", name,
       "Its access keys and sessions stop working at once.",
-      () => admin("DELETE", "users", { name: full }), "#/users",
-      (await admin("GET", "users", { name: full, removal: "" }).catch(() => null))?.notices))),
+      () => admin("DELETE", "users", { name: full }), "#/users"))),
     hint(`Created ${time(user.created_ms)}`, account ? ` in the account ${account}.` : ".",
       member.length > 0 && [" Member of ", member, "."]),
     keys && !kind && panel("Access keys",

@@ -45,9 +45,9 @@ struct web_token;
  * lower-case letters, digits and dashes. */
 bool provider_is_name(const char *name);
 /* Returns true if the row @row_name of the user table is for internal use: it
- * describes an LDAP directory, a person who has signed in, or sessions that
- * were ended early. Listings of users and of IAM's identity providers must
- * leave these rows out. */
+ * describes an LDAP directory, a person who has signed in, sessions that were
+ * ended early, or a declared key (declared_keys.h). Listings of users and of
+ * IAM's identity providers must leave these rows out. */
 bool provider_is_internal(const char *row_name);
 bool provider_is_directory(const struct record_row *p);
 /* Returns the provider's URL, or "" if the row is not a provider. */

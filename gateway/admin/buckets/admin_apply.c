@@ -35,6 +35,7 @@
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/rules_json.h"
+#include "store/identity/declared_keys.h"
 #include "store/identity/principals.h"
 #include "store/identity/user_names.h"
 #include "store/jobs/key_slice.h"
@@ -315,37 +316,79 @@ static int apply_record(struct item *it, struct err *err)
     return rc;
 }
 
+static int add_key(struct item *it, const char *id, const char *secret,
+                   enum declared_key note, struct err *err)
+{
+    [[gnu::cleanup(user_key_free)]] struct user_key key = {};
+
+    if (note != DECLARED_KEY_UNNOTED) {
+        buf_printf(&it->warnings,
+                   "the key %s was removed, and stays so until the file has "
+                   "another secret for it\n",
+                   id);
+        return 0;
+    }
+    buf_printf(&it->changes, "add the key %s\n", id);
+    return it->writes ? user_keys_add(it->r, it->row, id, secret, &key, err) : 0;
+}
+
 /* A key keeps its terms, so that no restart revives one that was disabled. */
+static int change_key(struct item *it, const char *id, const char *secret,
+                      enum declared_key note, struct err *err)
+{
+    [[gnu::cleanup(user_key_free)]] struct user_key key = {};
+    struct secret was = {""};
+
+    if (user_keys_get(it->r, id, &key, NULL) != 0 ||
+        strcmp(key.row.user, it->row) != 0) {
+        return ERR_EXISTS; /* @err says so already */
+    }
+    int rc = secret_read(it->r->store, META_SECRET_OF_KEY, id,
+                         key.row.stored_secret, &was, err);
+    const bool is_same = strcmp(was.text, secret) == 0;
+    mem_wipe(&was, sizeof was);
+    if (rc != 0) {
+        return rc;
+    }
+    if (key.inactive || key.user_disabled || key.terms.expires_ms != 0) {
+        buf_printf(&it->warnings,
+                   "the key %s is disabled or has an expiry, and stays so\n",
+                   id);
+    }
+    if (!is_same) {
+        buf_printf(&it->changes, "change the secret of the key %s\n", id);
+        return it->writes ? user_keys_change(it->r, &key, secret, err) : 0;
+    }
+    if (note != DECLARED_KEY_NOTED) {
+        buf_printf(&it->changes, "record that the file declares the key %s\n",
+                   id);
+    }
+    return 0;
+}
+
+/* The note is read before the key and written after it. So a key that another
+ * server is adding is never taken for a removed one. */
 static int apply_key(struct item *it, const char *id, const char *secret,
                      struct err *err)
 {
-    struct user_key key = {.inactive = false};
-    struct secret was = {""};
-    int rc = id[0] != '\0'
-                 ? user_keys_check(it->r, id, secret, err)
-                 : err_set(err, ERR_BAD_INPUT, "access_key: is empty");
+    enum declared_key note = DECLARED_KEY_UNNOTED;
 
-    if (rc == 0) {
-        buf_printf(&it->changes, "add the key %s\n", id);
-        rc = it->writes ? user_keys_add(it->r, it->row, id, secret, &key, err)
-                        : 0;
-    } else if (rc == ERR_EXISTS && user_keys_get(it->r, id, &key, NULL) == 0 &&
-               strcmp(key.row.user, it->row) == 0) {
-        rc = secret_read(it->r->store, META_SECRET_OF_KEY, id,
-                         key.row.stored_secret, &was, err);
-        if (rc == 0 && strcmp(was.text, secret) != 0) {
-            buf_printf(&it->changes, "change the secret of the key %s\n", id);
-            rc = it->writes ? user_keys_change(it->r, &key, secret, err) : 0;
-        }
-        if (key.inactive || key.user_disabled || key.terms.expires_ms != 0) {
-            buf_printf(
-                &it->warnings,
-                "the key %s is disabled or has an expiry, and stays so\n", id);
-        }
+    if (id[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "access_key: is empty");
     }
-    mem_wipe(&was, sizeof was);
-    user_key_free(&key);
-    return rc;
+    int rc = declared_keys_find(it->r->store, id, secret, &note, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = user_keys_check(it->r, id, secret, err);
+    if (rc != 0 && rc != ERR_EXISTS) {
+        return rc;
+    }
+    rc = (rc == 0 ? add_key : change_key)(it, id, secret, note, err);
+    if (rc != 0 || !it->writes || note == DECLARED_KEY_NOTED) {
+        return rc;
+    }
+    return declared_keys_note(it->r->store, id, secret, err);
 }
 
 static void warn_of_undeclared(struct item *it)

@@ -22,7 +22,6 @@
 #include "gateway/access/users/user_policies.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/usage_report.h"
-#include "gateway/admin/users/apply_notices.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
@@ -97,9 +96,6 @@ int admin_users(struct request *r, struct err *err)
 
     rc =
         rc == 0 ? meta_users_in(r->store->meta, span, &users, &count, err) : rc;
-    if (row[0] != '\0' && admin_boolean(r, "removal")) {
-        apply_notices_of_removal(r, row, NULL);
-    }
     json_write_array(w, "users");
     for (size_t i = 0; i < count; i++) {
         const struct meta_user *u = &users[i];
@@ -192,8 +188,6 @@ int admin_keys(struct request *r, struct err *err)
     json_write_array(r->json, "keys");
     if (own) {
         rc = put_keys(r, user_keys_caller(r, row), r->json, err);
-    } else if (admin_param(r, "removal") != NULL) {
-        apply_notices_of_removal(r, NULL, admin_param(r, "removal"));
     } else if (user != NULL) {
         rc = put_keys(r, row, r->json, err);
     } else if (admin_boolean(r, "all")) {
@@ -539,9 +533,6 @@ int admin_user_remove(struct request *r, struct err *err)
         rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such user", name);
     }
     rc = rc == 0 ? account_life_remove(r, row, err) : rc;
-    if (rc == 0) {
-        apply_notices_of_removal(r, row, NULL);
-    }
     return admin_identity_error(r, rc, err);
 }
 
@@ -713,9 +704,6 @@ int admin_key_remove(struct request *r, struct err *err)
     rc = hide_others(r, access_key, &key, rc, err);
     if (rc == 0 || rc == ERR_CORRUPT) { /* unreadable terms do not keep it */
         rc = user_keys_remove(r, &key, err);
-    }
-    if (rc == 0) {
-        apply_notices_of_removal(r, NULL, access_key);
     }
     user_key_free(&key);
     return admin_identity_error(r, rc, err);

@@ -28,8 +28,7 @@ ADMIN_INPUTS(AdminUsers,
     PARAMS(
         IN_TEXT("name",
             "Only the user that this name means. A bare name means an "
-            "account, or else a user in root's account"),
-        REMOVAL));
+            "account, or else a user in root's account")));
 
 ADMIN_INPUTS(AdminUserPut,
     PARAMS(
@@ -88,9 +87,6 @@ ADMIN_INPUTS(AdminKeys,
     PARAMS(
         IN_TEXT("user", "NAME, ACCOUNT/NAME or root", .allows = ""),
         IN_BOOLEAN("all", "The keys of all users", .allows = ""),
-        IN_TEXT("removal",
-            "List no key, but the notices that the removal of this one would "
-            "give"),
         IN_BOOLEAN("own",
             "The keys of the person who signed in; needs no permission")));
 

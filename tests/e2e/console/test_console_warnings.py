@@ -365,14 +365,3 @@ def test_every_front_end_names_an_object_of_several_people(page, store, tmp_path
     page.press(f"Check what {done.stdout.split()[1].decode()} has left")
     page.sees(words, "dialog")
     page.press("Close")
-
-
-def test_a_dialog_can_ask_whether_a_user_or_key_would_return(make_server, tmp_path):
-    (tmp_path / "secret").write_text("a-secret-key")
-    (tmp_path / "store.json").write_text(json.dumps(
-        {"users": {"app": {"keys": [{"access_key": "apps-key", "secret_key_file": "secret"}]}}}))
-    s = make_server("--apply", str(tmp_path / "store.json"))
-    eventually(lambda: b"apps-key" in s.cli("key", "ls", "/app", check=False).stdout)
-    for noun, name, query in ("key", "apps-key", {"removal": "apps-key"}), ("user", "/app", {"name": "/app", "removal": ""}):
-        notice, = json.loads(s.raw().request("GET", path=f"/-/{noun}s", query=query).body)["notices"]
-        assert notice in s.cli(noun, "rm", name).stderr.decode()

@@ -1,0 +1,32 @@
+/* declared_keys.h: remembers the secret that `godwit apply` last gave each
+ * access key, so that a key that was removed does not return with it.
+ *
+ * The note about a key is the row /provider:declared:HASH (record_row.h), which
+ * outlasts the key and its user. It is written while the key exists, so no way
+ * of removing a key has to know of it. It holds a hash of the secret, which is
+ * sealed (store/keys/secret.h), because a weak secret could be guessed from it.
+ *
+ * Threads: any; the functions wait for the catalogue.
+ */
+#ifndef GODWIT_STORE_DECLARED_KEYS_H
+#define GODWIT_STORE_DECLARED_KEYS_H
+
+struct err;
+struct store;
+
+enum declared_key {
+    DECLARED_KEY_UNNOTED, /* there is no note with this secret */
+    DECLARED_KEY_NOTED,
+    /* The note cannot be decrypted, so it may have this secret. */
+    DECLARED_KEY_UNREADABLE,
+};
+
+[[nodiscard]] int declared_keys_find(struct store *store,
+                                     const char *access_key, const char *secret,
+                                     enum declared_key *out, struct err *err);
+/* Replaces the note about @access_key. */
+[[nodiscard]] int declared_keys_note(struct store *store,
+                                     const char *access_key, const char *secret,
+                                     struct err *err);
+
+#endif
