@@ -55,12 +55,22 @@ static bool lets_in(const struct json_node *s, const char *issuer)
     return found && effect != NULL && strcmp(effect->text, "Allow") == 0;
 }
 
-/* Returns true if one of the @values consists of wildcards alone. */
+/* GitHub's subjects begin with repo:OWNER/ or repo:OWNER@ID/. Anybody can
+ * choose an owner's name that a wildcard before its end matches. */
+static bool leaves_owner_open(const char *value)
+{
+    const size_t fixed = strcspn(value, "*?");
+
+    return value[fixed] != '\0' && fixed < strcspn(value, "/@") + 1 &&
+           (text_starts(value, "repo:") || strncmp(value, "repo:", fixed) == 0);
+}
+
+/* Returns true if anybody can get a subject that matches one of the @values. */
 static bool admits_anything(const struct json_node *values)
 {
     for (const struct json_node *n = json_tree_first(values); n != NULL;
          n = json_tree_next(values, n)) {
-        if (n->text[0] != '\0' && n->text[strspn(n->text, "*?")] == '\0') {
+        if (leaves_owner_open(n->text)) {
             return true;
         }
     }
@@ -100,7 +110,8 @@ static int check_issuers(const struct json_node *s, struct err *err)
         if (lets_in(s, issuers[i]) && !holds_to(s, key)) {
             return err_set(err, ERR_BAD_INPUT,
                            "a trust policy for %s requires a condition on %s, "
-                           "with more than wildcards in each value",
+                           "and each value must name an account or an owner "
+                           "in full, as repo:OWNER/* does",
                            issuers[i], key);
         }
     }

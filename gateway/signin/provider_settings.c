@@ -336,6 +336,51 @@ static int check_oidc(const struct record_row *p, struct err *err)
     return 0;
 }
 
+/* Returns true if the search for a person's groups can find @group. */
+static bool can_find(const struct record_row *p, const char *group)
+{
+    char *dn = dn_canonical(group);
+    char *base = dn_canonical(record_row_text(
+        p, record_row_has(p, PROVIDER_GROUP_BASE) ? PROVIDER_GROUP_BASE
+                                                  : PROVIDER_BASE));
+    const bool is_within =
+        dn != nullptr && base != nullptr && text_ends(dn, base) &&
+        (strlen(dn) == strlen(base) || dn[strlen(dn) - strlen(base) - 1] == ',');
+
+    free(dn);
+    free(base);
+    return is_within;
+}
+
+/* Refuses a rule that denies, but can never match. With @match, only that rule
+ * is validated. */
+static int validate_denials(const struct store *store,
+                            const struct record_row *p, const char *match,
+                            struct err *err)
+{
+    struct provider_rule rule;
+
+    for (size_t at = 0; provider_is_directory(p) &&
+                        provider_next_rule(&p->record, &at, &rule);) {
+        if (strcmp(rule.claim, "group") != 0 || can_find(p, rule.value) ||
+            (match != nullptr && strcmp(rule.match, match) != 0)) {
+            continue;
+        }
+        bool denies = false;
+        int rc = person_policies_deny(store, rule.policies, &denies, err);
+        if (rc != 0) {
+            return rc;
+        }
+        if (denies) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "the rule %.200s would deny nothing, because its "
+                           "group lies outside the group base",
+                           rule.match);
+        }
+    }
+    return 0;
+}
+
 int provider_settings_apply(struct store *store, const struct json_node *body,
                             struct record_row *p, struct err *err)
 {
@@ -368,7 +413,11 @@ int provider_settings_apply(struct store *store, const struct json_node *body,
     if (rc == 0) {
         rc = kind_of(p) == OIDC ? check_oidc(p, err) : directory_check(p, err);
     }
-    return rc;
+    if (rc != 0 || (json_at(body, PROVIDER_BASE) == nullptr &&
+                    json_at(body, PROVIDER_GROUP_BASE) == nullptr)) {
+        return rc;
+    }
+    return validate_denials(store, p, nullptr, err);
 }
 
 /* ---- rules ---- */
@@ -492,6 +541,9 @@ int provider_settings_map(const struct store *store, struct record_row *p,
     if (rc == 0 && provider_rule_count(&p->record) > PROVIDER_RULES_MAX) {
         rc = err_set(err, ERR_BAD_INPUT, "a provider has at most %d rules",
                      PROVIDER_RULES_MAX);
+    }
+    if (rc == 0) {
+        rc = validate_denials(store, p, entry + strlen(PROVIDER_RULE), err);
     }
     buf_free(&names);
     free(entry);

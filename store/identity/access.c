@@ -31,6 +31,7 @@
 #include "store/identity/user_names.h"
 #include "store/identity/user_policy.h"
 #include "store/keys/secret.h"
+#include "base/number.h"
 #include "store/store.h"
 
 _Static_assert(META_ACCESS_KEY_MAX <= ACL_NAME_MAX, "whoever asks can own");
@@ -511,6 +512,11 @@ static int take_member(const struct store *store, const struct meta_user *row,
     if (rc == 0) {
         rc = user_policy_read(store, row, &record, &u->policy, err);
     }
+    const char *renamed = iam_list_find(&record.about, USER_NAMES_RENAMED);
+    uint64_t renamed_ms = 0;
+    if (renamed != NULL && text_u64(renamed, &renamed_ms)) {
+        u->created_ms = larger_u64(u->created_ms, renamed_ms);
+    }
     u->member = true;
     u->confined = slash != row->name;
     u->imported = iam_list_find(&record.about, IAM_IMPORTED) != NULL;
@@ -558,7 +564,7 @@ static int take_terms(const struct meta_key *key, bool configured,
                       &u->key_policy, err);
     }
     u->key_is_stored = true;
-    u->created_ms = configured ? 0 : key->created_ms;
+    u->created_ms = configured ? 0 : larger_u64(u->created_ms, key->created_ms);
     if (u->key_expires_ms == 0 ||
         key_has_expired(terms.expires_ms, u->key_expires_ms)) {
         u->key_expires_ms = terms.expires_ms; /* the earlier of the two */

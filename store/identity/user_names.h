@@ -59,4 +59,8 @@ char *user_names_clash(const struct store *store, const char *row);
 /* The same for a group: NAME holds accounts, and /NAME holds users. */
 char *user_names_group_clash(const struct store *store, const char *row);
 
+/* The entry of a user's record that says when it was last renamed. Earlier
+ * sessions stay ended, even if the user gets the old name back. */
+#define USER_NAMES_RENAMED "renamed_ms"
+
 #endif

@@ -15,6 +15,8 @@
 #include "meta/tables/users/meta_group.h"
 #include "policy/iam_check.h"
 #include "store/documents/s3_xml.h"
+#include "base/decimal.h"
+#include "store/identity/user_names.h"
 #include "store/store.h"
 
 /* Rows read beyond a page: to see that more follow, and to pass those of other
@@ -157,6 +159,13 @@ static bool rename_to(struct iam_call *c, const char *name)
     }
     if (c->kind == &iam_users && !remember_password(c)) {
         return false;
+    }
+    if (c->kind == &iam_users &&
+        !iam_list_put(&c->record.about, USER_NAMES_RENAMED,
+                      DECIMAL(c->r->time_ms))) {
+        return reply_refuse(c->r, S3_LimitExceeded,
+                            "the user has too many tags: the limit is %d",
+                            IAM_LIST_MAX);
     }
     command_encode(
         &c->r->command, c->kind->rename,

@@ -356,6 +356,13 @@ static int check_not_granted(struct request *r, const char *policy,
                         "and would grant the built-in one instead; change the "
                         "rule first",
                         policy, provider_label(&rows[i]));
+        } else if (record_row_has(&rows[i], PROVIDER_POLICY_CLAIM)) {
+            rc = err_set(err, ERR_PRECONDITION,
+                         "%s: the tokens of the provider %.100s can name this "
+                         "policy, and would get the built-in one instead; "
+                         "change the policy, or end the provider's "
+                         "--policy-claim first",
+                         policy, provider_label(&rows[i]));
         }
     }
     record_rows_free(rows, count);

@@ -8,10 +8,11 @@ import json
 import time
 
 import pytest
+from botocore.credentials import Credentials
 
 from rig.access.iam_client import iam_of
 from rig.access.issuer import Issuer
-from rig.access.signin import PATIENT, Session, by_password, by_token, failure, refusal, with_photos
+from rig.access.signin import PATIENT, Session, by_password, by_token, failure, refusal, signed_sts, with_photos
 from rig.access.slapd import ADMIN, Slapd, group, group_dn, person, person_dn
 from rig.s3.s3http import S3
 from rig.server import Server, free_port
@@ -91,6 +92,9 @@ def test_a_session_follows_the_directory(store):
         store.cli("provider", "add", "office", *slapd.flags(), "--recheck", "1s", *PATIENT)
         for name, policy in ("crew", "readwrite"), ("barred", "barred"):
             store.cli("provider", "map", "office", "--group", group_dn(name), "--attach", policy)
+        for words in (("map", "office", "--group", "cn=barred,dc=elsewhere", "--attach", "barred"),
+                      ("set", "office", "--group-base", group_dn("crew"))):
+            assert "would deny nothing" in failure(store, *words)
         session = Session(store.raw(), by_password(store.raw(), "dora"))
         assert session.may() == "get put"
         slapd.replace(group_dn("barred"), "member", [ADMIN, person_dn("dora")])
@@ -152,3 +156,25 @@ def test_an_unverified_address_gives_nothing_and_escapes_no_deny(store, issuer, 
     assert answer("boss", **role).status == (200 if verified else 403)
     for reply in answer("boss"), answer("banned", "writers"):
         assert reply.status == 200 if verified else "does not vouch" in refusal(reply)[1]
+
+
+def test_a_policy_that_tokens_can_name_does_not_give_way_to_the_built_in_one(store):
+    iam = iam_of(store)
+    arn = iam.create_policy(PolicyName="writeonly", PolicyDocument=document(
+        {"Effect": "Allow", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::inbox/*"}))["Policy"]["Arn"]
+    store.cli("provider", "set", "corp", "--policy-claim", "policy")
+    with pytest.raises(iam.exceptions.ClientError, match="would get the built-in one"):
+        iam.delete_policy(PolicyArn=arn)
+
+
+def test_a_session_stays_ended_when_its_user_gets_the_old_name_back(store):
+    iam = iam_of(store)
+    iam.create_user(UserName="before")
+    key = iam.create_access_key(UserName="before")["AccessKey"]
+
+    def begin():
+        return Session(store.raw(), signed_sts(store.raw(), Credentials(key["AccessKeyId"], key["SecretAccessKey"]), "GetSessionToken"))
+    session = begin()
+    for old, new in ("before", "after"), ("after", "before"):
+        iam.update_user(UserName=old, NewUserName=new)
+        assert session.has_ended() and not begin().has_ended()

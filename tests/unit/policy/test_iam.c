@@ -241,6 +241,11 @@ static void a_wildcard_alone_is_no_subject_of_a_public_issuer(void **state)
         {"StringEquals", "[\"repo:acme/a\",\"repo:acme/b\"]", true},
         {"StringLike", "\"*\"", false},
         {"StringLike", "\"?*\"", false},
+        {"StringLike", "\"repo:acme@12/*\"", true},
+        {"StringLike", "\"repository_owner:acme:*\"", true},
+        {"StringLike", "\"repo:*\"", false},
+        {"StringLike", "\"repo:acme*/site:*\"", false},
+        {"StringLike", "\"*:ref:refs/heads/main\"", false},
         {"ForAnyValue:StringLike", "[\"repo:acme/*\",\"*\"]", false},
     };
     char text[512];
