@@ -444,7 +444,6 @@ paths:
       summary: All users but root
       parameters:
         - {name: name, in: query, description: "Only the user that this name means. A bare name means an account, or else a user in root's account", schema: {type: string}}
-        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give. Only with name", schema: {type: boolean}}
       responses:
         "200":
           description: With their policies
@@ -692,7 +691,6 @@ paths:
       parameters:
         - {name: user, in: query, description: "NAME, ACCOUNT/NAME or root. It must come alone", schema: {type: string}}
         - {name: all, in: query, allowEmptyValue: true, description: "The keys of all users. It must come alone", schema: {type: boolean}}
-        - {name: removal, in: query, description: "List no key, but the notices that the removal of this one would give", schema: {type: string}}
         - {name: own, in: query, allowEmptyValue: true, description: "The keys of the person who signed in; needs no permission", schema: {type: boolean}}
       responses:
         "200":

@@ -99,7 +99,8 @@ static const struct config_row table[] = {
     CLI_TEXT("user", user, "DN|NAME",
              "map, unmap: match the person with this DN.\n"
              "test: a login name.\n"
-             "sign-out: a login name, a verified address, a token's sub or oid, or the audit log's name."),
+             "sign-out: a login name, a verified address, a token's sub or "
+             "oid, or the audit log's name."),
     CLI_NAMES(
         "attach", attach, "LIST",
         "map: the policies to grant. Name managed policies of root's account, "
@@ -430,7 +431,9 @@ static const struct cli_verb verbs[] = {
     {"test [NAME]",
      "Check a token, a directory, or a user of a directory. It shows the "
      "resulting claims, groups and policies, or says which check failed."},
-    {"sign-out NAME", "End the sessions of one person, and suspend the person's access keys until the next sign-in."},
+    {"sign-out NAME",
+     "End the sessions of one person, and suspend the person's access keys "
+     "until the next sign-in."},
     {"rm NAME", "Remove a provider."},
     {NULL, NULL},
 };

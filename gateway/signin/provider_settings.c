@@ -343,9 +343,10 @@ static bool can_find(const struct record_row *p, const char *group)
     char *base = dn_canonical(record_row_text(
         p, record_row_has(p, PROVIDER_GROUP_BASE) ? PROVIDER_GROUP_BASE
                                                   : PROVIDER_BASE));
-    const bool is_within =
-        dn != nullptr && base != nullptr && text_ends(dn, base) &&
-        (strlen(dn) == strlen(base) || dn[strlen(dn) - strlen(base) - 1] == ',');
+    const bool is_within = dn != nullptr && base != nullptr &&
+                           text_ends(dn, base) &&
+                           (strlen(dn) == strlen(base) ||
+                            dn[strlen(dn) - strlen(base) - 1] == ',');
 
     free(dn);
     free(base);

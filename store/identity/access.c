@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/threads/lane.h"
 #include "client/credentials.h"
@@ -31,7 +32,6 @@
 #include "store/identity/user_names.h"
 #include "store/identity/user_policy.h"
 #include "store/keys/secret.h"
-#include "base/number.h"
 #include "store/store.h"
 
 _Static_assert(META_ACCESS_KEY_MAX <= ACL_NAME_MAX, "whoever asks can own");

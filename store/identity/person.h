@@ -4,8 +4,8 @@
  * who the person is and which of the provider's rules matched at sign-in
  * (struct session_grant). Those rules and their policies are looked up for each
  * request. A person acts in root's account under the name
- * /person:PROVIDER:LOGIN. person_keys.h describes a person's record, whose rules
- * can replace the token's, and the person's access keys.
+ * /person:PROVIDER:LOGIN. person_keys.h describes a person's record, whose
+ * rules can replace the token's, and the person's access keys.
  *
  * While a person from an LDAP directory has sessions, the catalogue has a row
  * /provider:person:ID, which the leader uses to check that person in the

@@ -143,8 +143,9 @@ int sign_out_check_token(const struct store *store, const struct record_row *p,
      * tokens back. */
     return err_set(
         err, ERR_NOT_FOUND,
-        REFUSAL "; sign in again with a token that is at least %llu s newer "
-                "than this one",
+        REFUSAL
+        "; sign in again with a token that is at least %llu s newer "
+        "than this one",
         (unsigned long long)((last_ms + WEB_TOKEN_SKEW_MS - issued_ms) / 1000 +
                              1));
 }

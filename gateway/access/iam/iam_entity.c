@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/names.h"
 #include "base/text.h"
@@ -15,7 +16,6 @@
 #include "meta/tables/users/meta_group.h"
 #include "policy/iam_check.h"
 #include "store/documents/s3_xml.h"
-#include "base/decimal.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
 

@@ -68,7 +68,8 @@ static bool take_person(struct request *r, const struct record_row *p,
     struct err err = {{0}};
     int rc = person_claims(p, in->subject, name, (char *)grant->data, c, &err);
 
-    return record_sign_in(r, p, in, rc == 0 ? c : NULL) && answer(r, rc, &err) &&
+    return record_sign_in(r, p, in, rc == 0 ? c : NULL) &&
+           answer(r, rc, &err) &&
            answer(r, person_by_record(r->store, p, c, &r->user, &err), &err);
 }
 
@@ -100,7 +101,8 @@ static int validate_address(const struct store *store,
     }
     provider_policies(p, (const char *)rules.data, &policies);
     bool denies = false;
-    int rc = person_policies_deny(store, (const char *)policies.data, &denies, err);
+    int rc =
+        person_policies_deny(store, (const char *)policies.data, &denies, err);
     return denies ? refuse_unverified(err) : rc;
 }
 

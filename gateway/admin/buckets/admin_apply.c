@@ -329,7 +329,8 @@ static int add_key(struct item *it, const char *id, const char *secret,
         return 0;
     }
     buf_printf(&it->changes, "add the key %s\n", id);
-    return it->writes ? user_keys_add(it->r, it->row, id, secret, &key, err) : 0;
+    return it->writes ? user_keys_add(it->r, it->row, id, secret, &key, err)
+                      : 0;
 }
 
 /* A key keeps its terms, so that no restart revives one that was disabled. */

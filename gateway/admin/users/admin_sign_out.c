@@ -34,6 +34,7 @@ static int sign_out_each(struct request *r, const struct buf *hashes,
 
     CHECK(hashes->len > 0); /* a success must have signed somebody out */
     for (char *hash; (hash = provider_list_next(&rest)) != nullptr;) {
+        buf_clear(&r->command);
         int rc = sign_out_person_command(r->store, hash, &r->command, err);
         free(hash);
         if (rc != 0 || (rc = request_propose_wait(r, nullptr, err)) != 0) {
@@ -66,7 +67,8 @@ static int sign_out_named(struct request *r, const struct record_row *p,
     [[gnu::cleanup(buf_free)]] struct buf hashes = {};
     char *dn = provider_is_directory(p) ? dn_canonical(name) : nullptr;
     struct err why = {};
-    int rc = person_keys_find(r->store, p, STRINGS(name, login, dn), &hashes, err);
+    int rc =
+        person_keys_find(r->store, p, STRINGS(name, login, dn), &hashes, err);
 
     free(dn);
     if (rc != 0) {

@@ -1,8 +1,8 @@
 """Goal: who has a token of a provider that the store trusts becomes the role that
 trusts him, and nobody else does; a refusal names the check that failed. M1, M3.
 
-Method: boto3 against a provider on this machine that rotates its keys, shifts
-its clock, hangs and lies.
+Method: boto3 against a provider on this machine that rotates its keys,
+hangs and lies.
 """
 import os
 import subprocess

@@ -52,7 +52,7 @@ event target add hook --url {far.endpoint} | event ls | event refused hook | eve
 event drop hook all | event target rm hook
 provider add dir --ldap ldap://127.0.0.1:{far.port} --starttls --base dc=test | provider set dir --nested
 provider map dir --group cn=a --attach readonly | provider unmap dir --group cn=a | provider ls
-!provider test --token-file text | provider sign-out dir --user ann | provider rm dir
+!provider test --token-file text | !provider sign-out dir --user ann | provider rm dir
 policy template records data | policy template expiring data | policy template personal data
 policy template encrypted data | policy check rules | policy diff rules | policy dry-run rules
 policy apply rules | policy show data | policy explain s3://data/b | policy rm data

@@ -1,5 +1,5 @@
 """A provider of OpenID Connect on this machine: it gives tokens, rotates its keys,
-shifts its clock, hangs, and lies about where its keys are. Its sign-in page
+hangs, and lies about where its keys are. Its sign-in page
 lets a browser in at once, by the authorization code flow with PKCE."""
 import base64
 import hashlib
@@ -71,9 +71,6 @@ class Issuer:
         self.heeds_pkce = True
         self.codes = {}      # what each unused code was asked with
         self.discovery = {}  # replaces members of the discovery document
-        self.shift = 0       # seconds that its clock is ahead
-        self.proxied = False  # True: a proxy with the right time dates its answers
-        self.age = 0         # seconds that its answers have been in a cache
         self.hangs = threading.Event()  # set: it answers
         self.hangs.set()
         self.key_url = None  # where it says that its keys are
@@ -98,14 +95,6 @@ class Issuer:
             def do_POST(self):
                 issuer.asked.append(self.path)
                 issuer.redeem(self)
-
-            def date_time_string(self, timestamp=None):
-                return super().date_time_string(time.time() + (0 if issuer.proxied else issuer.shift) - issuer.age)
-
-            def end_headers(self):
-                if issuer.age:
-                    self.send_header("Age", str(issuer.age))
-                super().end_headers()
 
             def log_message(self, *args):
                 pass
@@ -179,7 +168,7 @@ class Issuer:
     def token(self, header=None, key=None, **claims):
         """Claims that are None are left out."""
         key = key or self.key
-        now = int(time.time()) + self.shift
+        now = int(time.time())
         claims = {"iss": self.url, "sub": "ann", "aud": "godwit", "iat": now,
                   "exp": now + 300, **claims}
         header = {"alg": key.algorithm, "kid": key.name, "typ": "JWT",
