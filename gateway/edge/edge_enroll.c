@@ -29,6 +29,7 @@
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_policy.h"
+#include "gateway/edge/device_prefix.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/former_erasures.h"
 #include "gateway/edge/former_redaction.h"
@@ -359,6 +360,20 @@ static int choose_name(const struct asked *a, const char *group,
     return device_name_check("name", a->name, err);
 }
 
+/* A device that exists is not replaced, but may be asking again. */
+static int validate_place(struct store *store, const char *name,
+                          const struct device_row *row, struct err *err)
+{
+    [[gnu::cleanup(meta_device_free)]] struct meta_device d = {};
+    int rc = meta_device_get(store->meta, name, &d, err);
+
+    if (rc != ERR_NOT_FOUND) {
+        return rc;
+    }
+    return device_prefix_validate(store, name, (const char *)row->settings.data,
+                                  err);
+}
+
 static int propose_join(struct request *r, const struct asked *a,
                         const struct meta_device_group *g, const char *name,
                         struct err *err)
@@ -367,6 +382,9 @@ static int propose_join(struct request *r, const struct asked *a,
     int rc = device_row_of_group(r->store, g, name, a->sealed_prefix, NULL,
                                  &row, err);
 
+    if (rc == 0) {
+        rc = validate_place(r->store, name, &row, err);
+    }
     if (rc == 0) {
         COMMAND(&r->command, DEVICE_JOIN, .name = bytes_of(name),
                 .policy = bytes_of((const char *)row.iam.data),

@@ -24,6 +24,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/enrolment_notices.h"
 #include "gateway/edge/device_policy.h"
+#include "gateway/edge/device_prefix.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/admin_input.h"
@@ -241,20 +242,27 @@ static int check_namesake(struct store *store, const struct asked *a,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+static bool stays(const struct meta_device *old, const struct device_row *row)
+{
+    struct json_tree *tree = json_tree_of((const char *)row->settings.data);
+    const struct json_node *next = json_tree_root(tree);
+    bool same =
+        device_setting_is(old, "bucket", json_text_or(next, "bucket", "")) &&
+        device_setting_is(old, "prefix", json_text_or(next, "prefix", ""));
+
+    json_tree_free(tree);
+    return same;
+}
+
 /* Erasures find a device by its bucket and prefix, so recordings that moved
  * with it would escape them. */
 static int check_move(struct store *store, const struct meta_device *old,
                       const struct device_row *row, struct err *err)
 {
-    struct json_tree *tree = json_tree_of((const char *)row->settings.data);
-    const struct json_node *next = json_tree_root(tree);
-    bool stays =
-        device_setting_is(old, "bucket", json_text_or(next, "bucket", "")) &&
-        device_setting_is(old, "prefix", json_text_or(next, "prefix", ""));
     uint64_t id = 0;
-    int rc = stays ? 0 : device_erasures_unfinished(store, old, &id, err);
+    int rc =
+        stays(old, row) ? 0 : device_erasures_unfinished(store, old, &id, err);
 
-    json_tree_free(tree);
     if (rc != 0 || id == 0) {
         return rc;
     }
@@ -297,6 +305,12 @@ static int store_device(struct request *r, const struct asked *a,
     }
     rc = rc == 0 && !exists ? device_name_check_new(a->name, err) : rc;
     rc = rc == 0 && !exists ? check_namesake(r->store, a, err) : rc;
+    /* A living device may keep its place, with whomever it shares that. */
+    if (rc == 0 &&
+        (!exists || old.state == META_DEVICE_REVOKED || !stays(&old, &row))) {
+        rc = device_prefix_validate(r->store, a->name,
+                                    (const char *)row.settings.data, err);
+    }
     if (rc == 0) {
         const struct command_device d = {
             bytes_of(a->name), bytes_of((const char *)row.iam.data),
@@ -315,10 +329,6 @@ static int store_device(struct request *r, const struct asked *a,
                                       (const char *)row.settings.data);
 
         enrolment_notices(r, terms);
-        /* A group gives each of its devices a folder. */
-        if (a->has_terms || json_at(a->patch, "prefix") != NULL) {
-            enrolment_notices_of_overlap(r, a->name, terms);
-        }
         free(terms);
     }
     device_row_free(&row);

@@ -3,20 +3,15 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/text.h"
 #include "fleet/key_id.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
-#include "meta/tables/devices/meta_device_walk.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/store.h"
-
-/* Without a bound, enrolling a large fleet would take quadratic time. */
-#define COMPARED_MAX DEVICE_WALK_PAGE
 
 /* Returns what @rule demands and the terms do not give, or NULL. */
 static const char *unmet_demand(struct store_rule *rule,
@@ -77,43 +72,5 @@ void enrolment_notices(struct request *r, const char *terms)
     }
     store_policy_free(policy);
     meta_bucket_free(&bucket);
-    json_tree_free(tree);
-}
-
-static bool overlaps(const struct json_node *terms, const struct meta_device *d)
-{
-    struct json_tree *tree = json_tree_of(d->settings);
-    const struct json_node *other = json_tree_root(tree);
-    const char *a = json_text_or(terms, "prefix", "");
-    const char *b = json_text_or(other, "prefix", "");
-    bool found =
-        json_is_text(other, "bucket", json_text_or(terms, "bucket", "")) &&
-        (text_starts(a, b) || text_starts(b, a));
-
-    json_tree_free(tree);
-    return found;
-}
-
-void enrolment_notices_of_overlap(struct request *r, const char *name,
-                                  const char *terms)
-{
-    struct json_tree *tree = json_tree_of(terms);
-    struct err err = {{0}};
-    struct device_walk walk = device_walk(r->store->meta, &err);
-    const struct meta_device *d;
-
-    for (size_t n = 0;
-         n < COMPARED_MAX && (d = device_walk_next(&walk)) != NULL; n++) {
-        if (d->state != META_DEVICE_REVOKED && strcmp(d->name, name) != 0 &&
-            overlaps(json_tree_root(tree), d)) {
-            notices_add(r,
-                        "the prefixes of %s and %s overlap, so one can "
-                        "overwrite the other's objects; give each a prefix of "
-                        "its own that ends in /",
-                        name, d->name);
-            break;
-        }
-    }
-    (void)device_walk_close(&walk); /* the enrolment has succeeded */
     json_tree_free(tree);
 }

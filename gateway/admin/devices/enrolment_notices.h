@@ -9,8 +9,5 @@ struct request;
 
 /* @terms are those of a device or a group, as device_terms_put writes them. */
 void enrolment_notices(struct request *r, const char *terms);
-/* Warns if another device may write to keys that the device @name may. */
-void enrolment_notices_of_overlap(struct request *r, const char *name,
-                                  const char *terms);
 
 #endif

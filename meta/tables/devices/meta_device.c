@@ -1,5 +1,6 @@
 #include "meta/tables/devices/meta_device.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -107,6 +108,38 @@ int meta_device_other_has(struct meta *m, const char *name, const char *text,
             TEXT(bytes_of(name)), BLOB(bytes_of(text))));
 
     return query_has(q, found);
+}
+
+/* clang-format off */
+#define SETTING(field)                                                        \
+    "iif(json_valid(said), json_extract(said, '$." field "'), NULL)"
+#define SHARING                                                               \
+    "WITH living AS (SELECT name, CAST(settings AS TEXT) AS said"             \
+    " FROM device WHERE name <> ?1 AND state <> ?4)"                          \
+    " SELECT name FROM living WHERE " SETTING("bucket") " = ?2 AND"           \
+    " (instr(" SETTING("prefix") ", ?3) = 1"                                  \
+    " OR instr(?3, " SETTING("prefix") ") = 1) LIMIT 1"
+/* clang-format on */
+
+int meta_device_sharing(struct meta *m, const char *name, const char *bucket,
+                        const char *prefix, char out[META_DEVICE_MAX + 1],
+                        struct err *err)
+{
+    struct query q = meta_query(m, err,
+                                SQL(SHARING, STRING(name), STRING(bucket),
+                                    STRING(prefix), U64(META_DEVICE_REVOKED)));
+    bool found = query_next(&q);
+    int rc;
+
+    if (found) {
+        snprintf(out, META_DEVICE_MAX + 1, "%s",
+                 (const char *)sqlite3_column_text(q.row, 0));
+    }
+    rc = query_close(&q);
+    if (rc == 0 && !found) {
+        return err_set(err, ERR_NOT_FOUND, "no device shares the prefix");
+    }
+    return rc;
 }
 
 static void device_drop(void *row)

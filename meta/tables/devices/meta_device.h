@@ -60,6 +60,12 @@ int meta_device_by_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
  * policy. It reads all devices. */
 int meta_device_other_has(struct meta *m, const char *name, const char *text,
                           bool *found, struct err *err);
+/* Gives a device other than @name that is not revoked, and whose prefix in
+ * @bucket overlaps @prefix, or returns ERR_NOT_FOUND. It reads all devices. */
+[[nodiscard]] int meta_device_sharing(struct meta *m, const char *name,
+                                      const char *bucket, const char *prefix,
+                                      char out[META_DEVICE_MAX + 1],
+                                      struct err *err);
 /* Lists up to @max devices in name order. The list starts after the name
  * @after, or at the first device if @after is "". Free each element, then the
  * array. */

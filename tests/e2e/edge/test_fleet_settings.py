@@ -202,16 +202,6 @@ def test_a_prefix_that_looks_like_a_pattern_is_named(store):
     edge(store, "policy hall --set", {"gather": [{"prefix": prefix, "wait": "1h"} for prefix in ("c++/", "/topic/")]})
 
 
-def test_enrolment_warns_of_overlapping_prefixes(store):
-    assert "overlap" not in edge(store, f"enroll lens1 {TERMS} --prefix lens1")
-    assert "overlap" not in edge(store, f"enroll lens1 {TERMS} --prefix lens1")
-    assert "overlap" not in edge(store, f"enroll lens2 {TERMS}")
-    for prefix in "lens1", "lens10", "lens":
-        assert "prefixes of lens3 and lens1 overlap" in edge(store, f"enroll lens3 {TERMS} --prefix {prefix}")
-    edge(store, "revoke lens1")
-    assert "overlap" not in edge(store, f"enroll lens3 {TERMS} --prefix lens10")
-
-
 def test_a_bare_enrolment_names_the_way_to_keep_the_settings(store):
     edge(store, f"enroll keeper {TERMS} --write-only")
     edge(store, "revoke keeper")
