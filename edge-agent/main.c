@@ -316,6 +316,21 @@ static int check_printed(int code, struct err *err)
     return code;
 }
 
+/* Replaces @out by @key. What a terminal would obey is written as in a URL. */
+static void escape_controls(const char *key, struct buf *out)
+{
+    buf_clear(out);
+    for (size_t len; *key != '\0'; key += len > 0 ? len : 1) {
+        len = text_control_len(key);
+        if (len > 0) {
+            text_uri_encode(out, key, len, false);
+        } else {
+            buf_char(out, *key);
+        }
+    }
+    buf_char(out, '\0');
+}
+
 /* Keys as the XML has them: escaped ones stay so. One page after the other. */
 static int cmd_ls(const struct agent_config *c, char **args, struct err *err)
 {
@@ -331,6 +346,7 @@ static int cmd_ls(const struct agent_config *c, char **args, struct err *err)
     while (code == 0 && token != NULL) {
         struct ask a = {.method = "GET"};
         struct buf path = {0}, body = {0};
+        [[gnu::cleanup(buf_free)]] struct buf shown = {};
         char *at, *key, *next;
         buf_printf(&path, "/%.*s?list-type=2&prefix=", (int)bucket_len, where);
         text_uri_encode(&path, prefix, strlen(prefix), false);
@@ -348,8 +364,9 @@ static int cmd_ls(const struct agent_config *c, char **args, struct err *err)
             while ((key = between(&at, "Key")) != NULL) {
                 const char *time = between(&at, "LastModified");
                 const char *size = between(&at, "Size");
+                escape_controls(key, &shown);
                 printf("%s %12s %.*s/%s\n", time, size, (int)bucket_len, where,
-                       key);
+                       (const char *)shown.data);
             }
         }
         buf_free(&path);
