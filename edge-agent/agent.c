@@ -389,6 +389,9 @@ static void on_status(void *arg, struct json_writer *w)
     json_write_u64(w, "watch_taken", st.taken);
     json_write_u64(w, "watch_refused", st.refused);
     json_write_u64(w, "watch_waiting", st.waiting);
+    if (st.question != nullptr) {
+        json_write_text(w, "watch_question", st.question);
+    }
     accounts_put(intake_accounts(a->intake), w);
 }
 
@@ -780,7 +783,6 @@ static int start(struct agent *a, const struct agent_config *given,
     }
     if (code == 0) {
         state_files_repair(c->data);
-        flags_warn_of_recipients(c);
         code = flags_token(c->token_file, &a->token, err);
     }
     if (code == 0) {

@@ -32,10 +32,14 @@ struct agent_config {
     struct config_list listen;
     char *socket;
     struct config_list watch, watch_latest;
-    bool watch_subfolders, watch_drop, watch_leave;
+    bool watch_subfolders, watch_drop;
+    union {
+        bool watch_leave;
+        uint8_t watch_leave_byte; /* by which flags_read sees that it is set */
+    };
+    bool watch_leave_is_stated; /* as yes or no */
     struct sources_config sources;
     struct config_list recipient, redact_metadata, reveal_subject;
-    bool recipients_differ; /* the flags name some, but not all of the file */
     char *cipher;
     char *format;
     uint64_t max_bytes;

@@ -7,7 +7,6 @@
 #include "base/err.h"
 #include "base/files/stored_text.h"
 #include "base/files/text_file.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "edge-agent/agent.h"
@@ -28,44 +27,53 @@ static int read_settings(struct agent_config *c, const char *path,
                        (char *)text.data, err);
 }
 
+/* A flag adds to the recipients of the file, but looks as if it replaced them.
+ * Either guess could be wrong: a withdrawn key would go on opening objects, or
+ * an owner would be locked out. */
+static int validate_recipients(const struct config_list *of_flags,
+                               const struct config_list *of_file,
+                               struct err *err)
+{
+    for (size_t i = 0; of_flags->count > 0 && i < of_file->count; i++) {
+        if (!names_include(of_flags->items, of_flags->count,
+                           of_file->items[i])) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "--recipient leaves out a recipient of the file of "
+                           "--config; name the recipients in one place");
+        }
+    }
+    return 0;
+}
+
 /* Flags win over the file that one of them names, so they are read twice. */
 int flags_read(struct agent_config *c, int argc, char **argv, int *rest,
                struct err *err)
 {
+    static constexpr uint8_t UNSET = 2; /* neither false nor true */
     char **copy = mem_dup(argv, (size_t)(argc + 1) * sizeof argv[0]);
     struct agent_config first = {0};
     int code;
 
     config_init(agent_table, &first);
     config_init(agent_table, c);
+    c->watch_leave_byte = UNSET;
     code = config_args_with(agent_table, &first, CONFIG_REPEAT_PASSES, argc,
                             copy, rest, err);
     free(copy);
     if (code == 0 && first.config != NULL && *first.config != '\0') {
         code = read_settings(c, first.config, err);
     }
-    for (size_t i = 0; i < c->recipient.count; i++) {
-        c->recipients_differ |=
-            first.recipient.count > 0 &&
-            !names_include(first.recipient.items, first.recipient.count,
-                           c->recipient.items[i]);
+    if (code == 0) {
+        code = validate_recipients(&first.recipient, &c->recipient, err);
     }
     config_free(agent_table, &first);
-    return code == 0 ? config_args_with(agent_table, c, CONFIG_REPEAT_WARNS,
-                                        argc, argv, rest, err)
-                     : code;
-}
-
-/* Replacing the file's recipients could lock an owner out, and a refusal would
- * stop devices that are set up in this way on purpose. */
-void flags_warn_of_recipients(const struct agent_config *c)
-{
-    if (c->recipients_differ) {
-        log_line(LOG_WARN,
-                 "sealing for both --recipient and the recipients of --config; "
-                 "to withdraw a key, remove it from the file",
-                 NULL);
+    if (code == 0) {
+        code = config_args_with(agent_table, c, CONFIG_REPEAT_WARNS, argc, argv,
+                                rest, err);
     }
+    c->watch_leave_is_stated = c->watch_leave_byte != UNSET;
+    c->watch_leave = c->watch_leave_byte == true;
+    return code;
 }
 
 int flags_when_full(const char *text, enum spool_full *out, struct err *err)

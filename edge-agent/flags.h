@@ -15,8 +15,6 @@ struct agent_config;
  * The caller frees @c, also after an error. */
 int flags_read(struct agent_config *c, int argc, char **argv, int *rest,
                struct err *err);
-/* Warns if --recipient looks as if it replaced a recipient of the file. */
-void flags_warn_of_recipients(const struct agent_config *c);
 int flags_when_full(const char *text, enum spool_full *out, struct err *err);
 int flags_cipher(const char *text, enum prim_algorithm *out, struct err *err);
 /* @out borrows @recipients, which has room for INTAKE_RECIPIENTS_MAX. */

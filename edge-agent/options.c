@@ -25,14 +25,17 @@ const struct config_row agent_table[] = {
      "Socket file for local requests. Default: DATA/socket."},
     {"watch", CONFIG_LIST, AT(watch), NULL, 0, 0, "DIR",
      "Store the files that appear in this folder, and delete each file once it "
-     "is stored durably. With NAME=DIR, their keys begin with NAME/. For each "
+     "is stored durably, unless --watch-leave applies. With NAME=DIR, their "
+     "keys begin with NAME/. For each "
      "folder after the first, NAME is by default the last part of DIR."},
     {"watch-subfolders", CONFIG_BOOL, AT(watch_subfolders), NULL, 0, 0, NULL,
      "Also store files in subfolders. The subfolder's path becomes part of the "
      "object key."},
     {"watch-leave", CONFIG_BOOL, AT(watch_leave), NULL, 0, 0, NULL,
      "Leave stored files in their watched folders, unencrypted, and take each "
-     "only once. The folders may be read-only."},
+     "only once. The folders may be read-only. --no-watch-leave deletes them. "
+     "Without either, a folder keeps the mode that it had, and nothing is "
+     "deleted in a new one that has files."},
     {"watch-drop", CONFIG_BOOL, AT(watch_drop), NULL, 0, 0, NULL,
      "Let --when-full also delete the oldest waiting files when their disk is "
      "full, and let a deadline count from a file's own time."},

@@ -36,23 +36,47 @@ static void add(const char *data, const char *path, struct buf *list,
     }
 }
 
+/* Fills the empty @list. Returns 0 if it has @digest, ERR_IO if it cannot be
+ * read, and otherwise ERR_NOT_FOUND. */
+static int look_up(const char *path, const uint8_t *digest, struct buf *list)
+{
+    struct err err;
+
+    if (small_file_load(&format, path, list, &err) == ERR_IO) {
+        return ERR_IO;
+    }
+    return list->len > 0 &&
+                   memmem(list->data, list->len, digest, ENTRY_BYTES) != nullptr
+               ? 0
+               : ERR_NOT_FOUND;
+}
+
 bool known_sources_admit(const char *data, const char *source, bool opened)
 {
+    [[gnu::cleanup(buf_free)]] struct buf list = {};
     char *path = mem_printf("%s/known-sources", data);
     uint8_t digest[PRIM_SHA256];
-    struct buf list = {0};
-    int code = small_file_load(&format, path, &list, NULL);
     bool known;
 
     prim_sha256(source, strlen(source), digest);
     /* A list that cannot be read may name any source, and is not replaced. */
-    known = code == ERR_IO ||
-            (list.len > 0 &&
-             memmem(list.data, list.len, digest, ENTRY_BYTES) != NULL);
+    known = look_up(path, digest, &list) != ERR_NOT_FOUND;
     if (opened && !known) {
         add(data, path, &list, digest);
     }
-    buf_free(&list);
     free(path);
     return opened || known;
+}
+
+bool known_sources_has(const char *data, const char *source)
+{
+    [[gnu::cleanup(buf_free)]] struct buf list = {};
+    char *path = mem_printf("%s/known-sources", data);
+    uint8_t digest[PRIM_SHA256];
+    int code;
+
+    prim_sha256(source, strlen(source), digest);
+    code = look_up(path, digest, &list);
+    free(path);
+    return code == 0;
 }

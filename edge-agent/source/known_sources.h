@@ -15,4 +15,7 @@
  * may run with it, because it has been @opened now or at an earlier start. */
 bool known_sources_admit(const char *data, const char *source, bool opened);
 
+/* Returns true only if the list can be read, and names @source. */
+[[nodiscard]] bool known_sources_has(const char *data, const char *source);
+
 #endif

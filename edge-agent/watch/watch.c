@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/backoff.h"
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
@@ -325,7 +326,7 @@ static void take(struct watched *f, bool direct)
         return;
     }
     /* No start could recognize a remnant of these, so there must be none. */
-    if (direct || w->taken != NULL || !watch_origin_is_certain(&origin)) {
+    if (direct || f->leaves || !watch_origin_is_certain(&origin)) {
         watch_sync_file(&w->syncs, f, direct ? 0 : w->queue.count - 1);
     }
     (void)watch_apply(f, TURN_OPENED, 0);
@@ -384,8 +385,8 @@ static bool place(struct watched *f, enum aim aim, int dir, const char *last)
     } else if (aim == AIM_STORE || (fit = watch_fit_of(f)) == SPOOL_FITS) {
         take(f, aim == AIM_STORE);
     } else if (aim == AIM_SPOOL_OR_DROP && f->watch->config->watch_drop &&
-               may_drop_for(f) && watch_loss_crowds_disk(f, dir) &&
-               unlinkat(dir, last, 0) == 0) {
+               !f->leaves && may_drop_for(f) &&
+               watch_loss_crowds_disk(f, dir) && unlinkat(dir, last, 0) == 0) {
         return watch_apply(f, TURN_SHED, 0);
     } else {
         wait_for_room(f, fit, dir);
@@ -594,6 +595,48 @@ static int add_folder(struct watch *w, const char *data, const char *text,
     return 0;
 }
 
+/* Sets w->modes, and w->question if one of them is undecided. */
+static int choose_modes(struct watch *w, struct err *err)
+{
+    const struct config_list *texts = &w->config->watch;
+    const size_t count = (size_t)smaller_u64(texts->count, WATCH_DIRS_MAX);
+    const char *dirs[WATCH_DIRS_MAX] = {};
+    struct buf undecided = {};
+    int code;
+
+    for (size_t i = 0; i < count; i++) {
+        dirs[i] = watch_name_dir(texts->items[i]);
+    }
+    code = watch_modes_settle(w->config, dirs, count, w->modes, err);
+    for (size_t i = 0; code == 0 && i < count; i++) {
+        if (w->modes[i] == WATCH_MODE_UNDECIDED) {
+            buf_printf(&undecided, "%s%s", undecided.len > 0 ? ", " : "",
+                       dirs[i]);
+        }
+    }
+    if (undecided.len > 0) {
+        w->question = mem_printf(
+            "there were already files in %s, so the agent deletes nothing "
+            "there; "
+            "give --watch-leave to keep stored files, or --no-watch-leave to "
+            "delete them",
+            (const char *)undecided.data);
+    }
+    buf_free(&undecided);
+    return code;
+}
+
+static bool leaves_any(const struct watch *w)
+{
+    for (size_t i = 0; i < WATCH_DIRS_MAX; i++) {
+        if (w->modes[i] == WATCH_MODE_LEAVE ||
+            w->modes[i] == WATCH_MODE_UNDECIDED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
               const struct agent_config *c, struct watch **out, struct err *err)
 {
@@ -608,16 +651,24 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     }
     watch_name_warn_of_folders(&c->watch_latest);
     w = mem_alloc(sizeof *w);
+    w->config = c;
+    code = choose_modes(w, err);
+    if (code != 0) {
+        free(w);
+        return code;
+    }
     w->loop = loop;
     w->intake = in;
     w->place = mem_printf("%s/%s", c->bucket, c->prefix);
-    w->config = c;
     w->sync = sync;
     calls = watch_tree_calls_of(w);
     w->tree = w->queue.tree =
-        watch_tree_new(loop, c->watch_subfolders, c->watch_leave, &calls);
+        watch_tree_new(loop, c->watch_subfolders, leaves_any(w), &calls);
     w->inventory = watch_inventory_new(c->data, w->tree, in, w->accounts);
-    w->taken = c->watch_leave ? watch_taken_new(c->data) : NULL;
+    w->taken =
+        leaves_any(w) || (c->watch.count > 0 && watch_taken_may_exist(c->data))
+            ? watch_taken_new(c->data)
+            : NULL;
     intake_on_settling(in, watch_settle, w);
     w->keep =
         (struct watch_keep){.intake = in,
@@ -643,6 +694,9 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     if (sync != NULL) {
         watch_send_start(w);
     }
+    if (w->question != nullptr) {
+        log_line(LOG_WARN, w->question, nullptr);
+    }
     watch_scan_first(w);
     *out = w;
     return 0;
@@ -651,6 +705,7 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
 void watch_status(const struct watch *w, struct watch_status *out)
 {
     *out = w->status;
+    out->question = w->question;
     out->waiting =
         w->queue.count + w->queue.beyond.objects + w->queue.resting.objects;
     out->unstored = out->waiting;
@@ -732,6 +787,7 @@ void watch_free(struct watch *w)
     mem_wipe(w->run, READ_SIZE);
     free(w->queue.parked.files);
     free(w->run);
+    free(w->question);
     free(w->place);
     free(w);
 }

@@ -6,9 +6,10 @@
  * does not tell who has it open (file_lease.h), a writer must have closed it,
  * or nothing has changed for WATCH_QUIET_MS.
  *
- * A file is deleted only after its object is durable, and only if it is still
- * as it was delivered; otherwise it is delivered again. What a power cut leaves
- * of a stored file is not (watch_origin.h).
+ * Where the folder's mode allows it (watch_mode.h), a file is deleted after its
+ * object is durable, and only if it is still as it was delivered; otherwise it
+ * is delivered again. What a power cut leaves of a stored file is not
+ * (watch_origin.h).
  *
  * Files are taken in order of age, and only if the spool has room for them.
  * Until then they wait where they are, as backlog. If deliveries cannot make
@@ -47,6 +48,7 @@ struct watch;
 struct watch_status {
     uint64_t taken, refused, waiting;
     uint64_t unstored; /* of those that wait; the others are being deleted */
+    const char *question; /* for a folder's mode, or NULL; the watch owns it */
 };
 
 /* Watches the folders of --watch in @c, which it keeps, but leaves the files of

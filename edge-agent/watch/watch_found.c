@@ -20,6 +20,18 @@ static uint32_t hash_name(const struct watched *f)
     return crc32c(0, f->name, strlen(f->name));
 }
 
+/* Returns true if the file was stored while its folder had another mode. That
+ * is known by its name, size and time, which justify a deletion only if the
+ * time is finer than on the cards of recorders, whose clocks may repeat. */
+static bool was_left(const struct watched *f)
+{
+    static constexpr long CARD_TICK_NS = 10'000'000;
+    struct watch *w = f->watch;
+
+    return w->taken != nullptr && f->seen.st_mtim.tv_nsec % CARD_TICK_NS != 0 &&
+           watch_taken_find(w->taken, w->names[f->root].below, f);
+}
+
 static enum watched_event recognize(const struct watched *f)
 {
     struct watch *w = f->watch;
@@ -29,6 +41,9 @@ static enum watched_event recognize(const struct watched *f)
     if (f->leaves && back != WATCH_REPLACED &&
         watch_taken_find(w->taken, w->names[f->root].below, f)) {
         return FOUND_TAKEN;
+    }
+    if (!f->leaves && back == WATCH_UNKNOWN && was_left(f)) {
+        return FOUND_HIDDEN;
     }
     if (back == WATCH_STORED) {
         return FOUND_STORED;
@@ -181,7 +196,8 @@ static void on_found(void *arg, const struct watch_volume *volume, char *name,
                         .name = name,
                         .state = WATCHED_NONE,
                         .seen = *st,
-                        .leaves = w->taken != NULL && name_last(name)[0] != '.',
+                        .leaves = w->modes[volume->root] != WATCH_MODE_DELETE &&
+                                  name_last(name)[0] != '.',
                         .is_latest = watch_name_matches(
                             &w->config->watch_latest, name_last(name)),
                         .fd = -1};

@@ -7,6 +7,7 @@
 #include "edge-agent/watch/watch.h"
 #include "edge-agent/watch/watch_inventory.h"
 #include "edge-agent/watch/watch_keep.h"
+#include "edge-agent/watch/watch_mode.h"
 #include "edge-agent/watch/watch_name.h"
 #include "edge-agent/watch/watch_origin.h"
 #include "edge-agent/watch/watch_queue.h"
@@ -31,10 +32,12 @@ struct watch {
     } newest[WATCH_DIRS_MAX]; /* of the files of --watch-latest */
     struct watch_origins origins;
     struct watch_sync syncs;
-    struct watch_taken *taken; /* NULL unless stored files are left in place */
+    struct watch_taken *taken; /* NULL unless files are or were left in place */
     bool has_scanned;          /* the first scan is over */
     bool lacks_volume;         /* the latest scan has found that one has left */
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
+    enum watch_mode modes[WATCH_DIRS_MAX];
+    char *question; /* as in struct watch_status */
     struct loop_timer tick;
     struct watch_queue queue;
     struct watch_keep keep;

@@ -24,12 +24,19 @@ static const char *last_part(const char *path, size_t *len)
     return at;
 }
 
+const char *watch_name_dir(const char *text)
+{
+    size_t len = strcspn(text, "/=");
+
+    return text[len] == '=' ? text + len + 1 : text;
+}
+
 int watch_name_parse(const char *text, bool first, struct watch_name *out,
                      const char **dir, struct err *err)
 {
     size_t len = strcspn(text, "/=");
     bool named = text[len] == '=';
-    const char *path = named ? text + len + 1 : text;
+    const char *path = watch_name_dir(text);
     const char *name = named ? text : last_part(text, &len);
     bool plain = named ? len == 0 : first;
 

@@ -21,6 +21,8 @@ struct watch_name {
     bool shared; /* "=DIR": the owner says that the files' names differ */
 };
 
+/* Returns the DIR of "[NAME=]DIR". */
+[[nodiscard]] const char *watch_name_dir(const char *text);
 /* Reads "[NAME=]DIR", and points *@dir into @text. A DIR that contains '='
  * needs a '/' before it. ERR_BAD_INPUT. */
 int watch_name_parse(const char *text, bool first, struct watch_name *out,

@@ -31,7 +31,7 @@ enum watched_event {
     FOUND_STORED, /* has nothing that a recent object lacks */
     FOUND_ALIKE,  /* has the name, size and time of a recent object's file */
     FOUND_EMPTY,  /* is empty after a power cut */
-    FOUND_HIDDEN, /* has the hidden name of a stored file */
+    FOUND_HIDDEN, /* is stored, and awaits its deletion */
     /* Another program has been at it. */
     FILE_CHANGED,
     FILE_REWRITTEN,   /* and its writer has closed it */

@@ -14,6 +14,7 @@
 bool watch_spare_is_temporary(const char *name)
 {
     return text_ends(name, ".tmp") || text_ends(name, ".part") ||
+           text_ends(name, ".filepart") || text_ends(name, ".crdownload") ||
            whole_file_is_part(name);
 }
 

@@ -325,6 +325,15 @@ void watch_taken_end_scan(struct watch_taken *t, const struct watch_tree *tree)
 
 /* ---- life ---- */
 
+bool watch_taken_may_exist(const char *data)
+{
+    char *path = mem_printf("%s/watch-taken", data);
+    bool may_exist = access(path, F_OK) == 0 || errno != ENOENT;
+
+    free(path);
+    return may_exist;
+}
+
 struct watch_taken *watch_taken_new(const char *data)
 {
     struct watch_taken *t = mem_alloc(sizeof *t);

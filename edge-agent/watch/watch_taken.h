@@ -34,6 +34,8 @@ struct watched;
 /* The same for the missing files that 0.7.0 has noted for a present volume. */
 #define WATCH_TAKEN_FORMER_MAX 100000
 
+/* Returns false only if no file has ever been left. */
+[[nodiscard]] bool watch_taken_may_exist(const char *data);
 struct watch_taken *watch_taken_new(const char *data);
 
 /* Returns true if the file, whose key begins with @below, was stored. */

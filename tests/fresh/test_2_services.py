@@ -79,7 +79,7 @@ def test_the_agent_delivers_a_watched_file_as_a_service(machine):
     code = machine.sh(f"{SECURE} edge enroll dev42 --bucket photos --recipient {owner}").split()[-1]
     machine.sh(f"sudo -u godwit-edge godwit-edge enroll --gateway https://127.0.0.1:9000 --code {code}")
     machine.sh("sudo install -d -o godwit-edge -m 777 /var/spool/readings")
-    edit(machine, "sudoedit /etc/godwit/edge.conf", "watch = /var/spool/readings\n")
+    edit(machine, "sudoedit /etc/godwit/edge.conf", "watch = /var/spool/readings\nwatch-leave = no\n")
     edit(machine, "sudo systemctl edit godwit-edge",
          "[Service]\nReadWritePaths=/var/spool/readings\n")
     machine.sh("sudo systemctl enable --now godwit-edge; cp cat.jpg /var/spool/readings/")

@@ -140,7 +140,7 @@ class Camera(Device):
         os.mkdir(self.path / "clips")
 
     def boot(self):
-        self.spawn("godwit-edge run --data agent --watch clips")
+        self.spawn("godwit-edge run --data agent --watch clips --no-watch-leave")
 
     def film(self, pace=""):
         """ffmpeg writes into the watched folder itself. The noise makes a second take about 1 MiB."""

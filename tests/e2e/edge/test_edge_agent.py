@@ -635,10 +635,14 @@ def test_a_flag_neither_drops_nor_keeps_a_recipient_of_the_file_in_silence(make_
         [edge_agent.GODWIT, "identity", "create", "--output", str(tmp_path / "other")], text=True))[0]
     config = tmp_path / "edge.conf"
     config.write_text(f"recipient = {other}\n")
-    a = make_agent("--config", str(config))
-    for flags in ["--recipient", other], []:
-        assert set(a.status()["recipients"]) == {a.recipient, other}
-        a.stop()
-        a.flags = ["--config", str(config), *flags]
-        a.start()
-    assert a.text().count("sealing for both") == 2
+    a = make_agent("--config", str(config), "--recipient", other)
+    assert set(a.status()["recipients"]) == {a.recipient, other}
+    a.stop()
+    refused = a.command("run", "--config", str(config), "--recipient", a.recipient)
+    assert refused.returncode == 2 and "name the recipients in one place" in refused.stderr
+
+
+def test_ls_writes_nothing_that_a_terminal_would_obey(make_agent):
+    a = make_agent()
+    a.put("inbox/%C3%A4%C2%9B2J%E2%80%AEgpj", b"1")
+    assert a.command("ls", "inbox").stdout.endswith(" inbox/\u00e4%C2%9B2J%E2%80%AEgpj\n")

@@ -41,6 +41,8 @@ class Unix(http.client.HTTPConnection):
 class Agent:
     """One agent over a folder of its own."""
 
+    states_watch_mode = True  # Many tests fill a watched folder before the first start, and want it emptied.
+
     def __init__(self, folder, *flags):
         self.folder = str(folder)
         self.data = os.path.join(self.folder, "data")
@@ -65,7 +67,11 @@ class Agent:
 
     def start(self, wait=True):
         self.log = open(os.path.join(self.folder, "log"), "a+b")
-        self.process = subprocess.Popen(self.arguments(), stderr=self.log)
+        arguments = self.arguments()
+        options = {str(word).partition("=")[0] for word in arguments}
+        if self.states_watch_mode and "--watch" in options and not options & {"--watch-leave", "--no-watch-leave"}:
+            arguments = [*arguments, "--no-watch-leave"]
+        self.process = subprocess.Popen(arguments, stderr=self.log)
         if wait:
             eventually(self.is_ready, timeout=60, every=0.01, what="the agent's start")
             self.port = int(re.findall(r"port=(\d+)", self.text())[-1])

@@ -1,0 +1,98 @@
+"""Goal: the agent deletes no archive unless it is told to, and a folder keeps its mode.
+
+Method: an agent without a store is started again and again, with and without the mode."""
+import os
+
+import pytest
+
+from rig.edge import edge_agent
+from rig.edge.accounts import record
+from rig.util import eventually
+
+
+class Agent(edge_agent.Agent):
+    states_watch_mode = False
+
+    def restart(self, *flags):
+        self.stop()
+        self.flags = flags
+        self.start()
+
+    def settle(self, objects):
+        """Waits until it has so many objects, and is done with their files."""
+        eventually(lambda: (status := self.status())["objects"] == objects and not status["watch_waiting"])
+
+    def question(self):
+        return self.status().get("watch_question", "")
+
+
+@pytest.fixture
+def agent(tmp_path):
+    for name in "archive", "queue":
+        (tmp_path / name).mkdir()
+    a = Agent(tmp_path)
+    yield a
+    a.kill()
+
+
+def test_a_folder_that_has_files_is_left_until_its_mode_is_stated(agent, tmp_path):
+    archive, queue = tmp_path / "archive", tmp_path / "queue"
+    both = f"--watch={archive}", f"--watch={queue}"
+    record(archive / "old")
+    os.utime(archive / "old", ns=(0, 1_700_000_000_123_456_789))
+    for name in "a.part", "a.filepart", "a.crdownload":
+        record(queue / name)
+    agent.restart(*both)
+    record(archive / "new")
+    os.utime(archive / "new", ns=(0, 1_700_000_000_123_456_789))
+    record(queue / "new")
+    eventually(lambda: len(os.listdir(queue)) == 3 and not agent.status()["watch_waiting"])
+    agent.restart(*both)
+    assert f"in {archive}, so" in agent.question() and "--no-watch-leave" in agent.command("status").stdout
+    assert sorted(os.listdir(archive)) == ["new", "old"]
+    objects = agent.status()["objects"]
+    agent.restart(*both, "--no-watch-leave")
+    eventually(lambda: not os.listdir(archive))
+    assert agent.status()["objects"] == objects and not agent.question()
+    agent.stop()
+    record(archive / "waiting")
+    agent.restart(*both)
+    eventually(lambda: not os.listdir(archive))
+    assert sorted(os.listdir(queue)) == ["a.crdownload", "a.filepart", "a.part"]
+
+
+@pytest.mark.parametrize("has_record", [True, False])
+def test_a_forgotten_option_deletes_no_archive(agent, tmp_path, has_record):
+    """Agents before 0.9.0 leave no record."""
+    archive = tmp_path / "archive"
+    (tmp_path / "edge.conf").write_text("watch-leave = yes\n")
+    agent.restart(f"--watch={archive}", f"--config={tmp_path}/edge.conf")
+    record(archive / "1")
+    agent.settle(1)
+    if not has_record:
+        os.unlink(tmp_path / "data/watch-modes")
+    agent.restart(f"--watch={archive}/")
+    record(archive / "2")
+    agent.settle(2)
+    assert sorted(os.listdir(archive)) == ["1", "2"] and bool(agent.question()) != has_record
+
+
+def test_a_folder_that_an_older_agent_has_emptied_goes_on_draining(agent, tmp_path):
+    queue = tmp_path / "queue"
+    agent.restart(f"--watch={queue}")
+    agent.stop()
+    os.unlink(tmp_path / "data/watch-modes")
+    record(queue / "waiting")
+    agent.start()
+    assert not agent.question()
+    eventually(lambda: not os.listdir(queue))
+
+
+def test_subfolders_that_come_into_view_may_be_an_archive(agent, tmp_path):
+    queue = tmp_path / "queue"
+    (queue / "kept").mkdir()
+    record(queue / "kept/1")
+    agent.restart(f"--watch={queue}")
+    assert not agent.question()
+    agent.restart(f"--watch={queue}", "--watch-subfolders")
+    assert str(queue) in agent.question()
