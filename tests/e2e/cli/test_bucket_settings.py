@@ -10,7 +10,7 @@ import uuid
 import botocore.exceptions
 import pytest
 
-from rig.server import GODWIT, environment, run_godwit
+from rig.server import GODWIT, environment, last_values, run_godwit
 from rig.util import eventually, refused
 
 SUBS = "versioning", "object-lock", "encryption", "policy"
@@ -140,7 +140,7 @@ def test_a_refusal_changes_nothing(server, bucket):
                      *((f"--retention governance:{period}", "days or years")
                        for period in ("30", "6m", "36h", "0d", "101y", "1.5d", ""))]:
         for verb, name in ("set", bucket), ("add", "never-made"):
-            done = local(server, "bucket", verb, name, *good, *bad.split())
+            done = local(server, "bucket", verb, name, *last_values([*good, *bad.split()]))
             assert done.returncode != 0 and why in done.stderr, (bad, done)
     assert state(server, bucket) == before
     assert "never-made" not in local(server, "bucket", "ls").stdout

@@ -10,7 +10,7 @@ import pytest
 
 from rig.as_minio import KEYS, Minio
 from rig.s3.s3http import S3
-from rig.server import Server, environment, free_port, run_godwit
+from rig.server import Server, environment, free_port, last_values, run_godwit
 from rig.util import blob, eventually
 
 ANY_PORT = "127.0.0.1:0"
@@ -85,7 +85,7 @@ def test_a_store_beside_minios_data_still_opens_but_takes_no_drive_of_it(tmp_pat
     f"--cluster {ANY_PORT} --join-secret-file s --peer 127.0.0.{{1...3}}:1"])
 def test_a_list_is_not_taken_for_one_name(tmp_path, words):
     (tmp_path / "here").mkdir()
-    done = run_godwit("server", "--data", "D", "--listen", ANY_PORT, *words.split(), cwd=tmp_path / "here")
+    done = run_godwit("server", *last_values(["--data", "D", "--listen", ANY_PORT, *words.split()]), cwd=tmp_path / "here")
     assert done.returncode == 2 and tree(tmp_path / "here") == {}
     assert next(word for word in words.split() if set(word) & set(",{")) in done.stderr
 
