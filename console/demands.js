@@ -96,11 +96,17 @@ async function review(bucket, rules, before, body) {
 }
 
 /** @param {{ policy: object | null }} answer */
-const textOf = ({ policy }) => policy ? JSON.stringify(policy) : "";
+const textOf = ({ policy }) => policy ? JSON.stringify(asWritten(policy)) : "";
+
+/** A stored residency is strict only if it says so, and a written one unless it says otherwise. */
+function asWritten(policy) {
+  const { residency } = policy;
+  return residency?.catalogue || residency?.keys ? { ...policy, residency: { strict: false, ...residency } } : policy;
+}
 
 /** @param {string} bucket @param {object | null} policy */
 function rulesEditor(bucket, policy) {
-  const { version = 1, bucket: _, rules: __, ...more } = policy ?? {};
+  const { version = 1, bucket: _, rules: __, ...more } = asWritten(policy ?? {});
   return editor({ title: "Data policy", noun: "rule", syntax: "JSON",
     about: "A data policy says how long objects are kept and how they must be encrypted. " +
       "If several rules apply to an object, the strictest wins." + (Object.keys(more).length > 0

@@ -2465,6 +2465,7 @@ components:
           properties:
             count: {type: integer}
             names: {type: string, description: "The first 20, separated by commas"}
+        bad_rules: {type: array, description: "Stored bucket rules that would be refused as new ones. The last line may count those left out", items: {type: string}}
         access_advice: {type: array, items: {type: string}, description: "About public buckets that hide the uploads of other accounts, and imported policies that mc cannot detach"}
         idle_denials: {type: array, description: "The mistakes in stored policies for which a new policy is refused. The last line may count those left out", items: {type: string}}
         deny_gaps:

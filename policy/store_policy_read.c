@@ -639,7 +639,7 @@ static int read_residency(void *out, const struct json_node *n,
     if (has(n, "strict") &&
         !(p->strict && (p->catalogue_confined || p->keys_confined))) {
         return json_refuse(err, at,
-                           "strict: can only be true, and needs the list "
+                           "strict: true needs the list "
                            "\"catalogue\" or \"keys\"");
     }
     parity = json_tree_member(n, "parity");

@@ -33,6 +33,7 @@
 #include "policy/decision.h"
 #include "policy/iam_check.h"
 #include "policy/kept_locks.h"
+#include "policy/policy_text.h"
 #include "policy/store_policy.h"
 #include "store/documents/rules_json.h"
 #include "store/documents/s3_names.h"
@@ -280,10 +281,18 @@ static int retain_versions(struct declaration *d, const struct buf *next,
     return rc;
 }
 
-/* The bucket's policy of godwit policy; @now is what the server says it has. */
-static int apply_rules(struct declaration *d, const struct json_node *n,
-                       const struct bucket_wishes *w,
-                       const struct json_node *now, struct err *err)
+static int send_rules(struct declaration *d, const struct buf *stored,
+                      struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf written = {};
+
+    policy_text_to_written(stored->data, stored->len, &written);
+    return answer_post(d->client, "/-/policy", NULL, &written, NULL, err);
+}
+
+static int apply_stored_rules(struct declaration *d, const struct json_node *n,
+                              const struct bucket_wishes *w,
+                              const struct json_node *now, struct err *err)
 {
     const char *was = json_text_or(now, "document", "");
     bool lowers = false;
@@ -313,7 +322,7 @@ static int apply_rules(struct declaration *d, const struct json_node *n,
             rc = retain_versions(d, &text, err);
         }
         if (rc == 0 && d->writes) {
-            rc = answer_post(d->client, "/-/policy", NULL, &text, NULL, err);
+            rc = send_rules(d, &text, err);
         }
     }
     say(d, &d->warnings, "", locks.data);
@@ -322,6 +331,25 @@ static int apply_rules(struct declaration *d, const struct json_node *n,
     buf_free(&periods);
     buf_free(&text);
     return err_wrap(err, rc, "policy");
+}
+
+/* The bucket's policy of godwit policy; @now is what the server says it has. */
+static int apply_rules(struct declaration *d, const struct json_node *n,
+                       const struct bucket_wishes *w,
+                       const struct json_node *now, struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf stored = {};
+
+    policy_text_to_stored(n->raw, n->raw_len, &stored);
+    struct json_tree *tree = json_tree_of((const char *)stored.data);
+
+    if (tree == nullptr) {
+        return err_set(err, ERR_LIMIT, "policy: is too large");
+    }
+    int rc = apply_stored_rules(d, json_tree_root(tree), w, now, err);
+
+    json_tree_free(tree);
+    return rc;
 }
 
 static const struct rules_kind cors_rules = {"cors", "CORSConfiguration",

@@ -344,6 +344,7 @@ static void print_warnings(const struct json_node *json)
                     "with godwit account kind NAME tenant|colleague\n");
     answer_print_each(json, "idle_denials?", "IDLE DENY  {}\n");
     answer_print_each(json, "deny_gaps.versions?", "WEAK DENY  {}\n");
+    answer_print_each(json, "bad_rules?", "BAD RULE   {}\n");
     answer_print_each(json, "access_advice?", "ACCESS     {}\n");
 }
 

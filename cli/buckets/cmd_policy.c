@@ -20,6 +20,8 @@
 #include "client/s3_client.h"
 #include "gateway/admin/buckets/policy_notices.h"
 #include "gateway/admin/buckets/redact_names.h"
+#include "policy/policy_slips.h"
+#include "policy/policy_text.h"
 #include "policy/store_policy.h"
 
 #define PATH "/-/policy"
@@ -197,7 +199,11 @@ static int show(const struct cli_options *o, const char *bucket,
     int rc = get_policy(o, bucket, &a, &policy, err);
 
     if (policy != NULL) {
-        answer_print_raw(policy);
+        struct buf written = {};
+
+        policy_text_to_written(policy->raw, policy->raw_len, &written);
+        result_line((char *)written.data);
+        buf_free(&written);
     } else if (rc == 0) {
         rc = err_set(err, ERR_NOT_FOUND, "%s has no policy", bucket);
     }
@@ -365,35 +371,78 @@ static void print_periods(const struct cli_options *o,
     buf_free(&words);
 }
 
+/* Only the server knows whether a bucket has a folder of its own name. */
+static int refuse_slip(void *bucket, const struct policy_slip *slip,
+                       struct err *err)
+{
+    const char *key = slip->unless_key != nullptr ? slip->unless_key : "";
+
+    if (text_starts(key, bucket) && strcmp(key + strlen(bucket), "/") == 0) {
+        return 0;
+    }
+    return err_set(err, ERR_BAD_INPUT, "%s", slip->text);
+}
+
+static int check(const struct cli_options *o, const char *path,
+                 const struct buf *stored, const struct store_policy *policy,
+                 struct err *err)
+{
+    int rc = policy_slips_each(stored->data, stored->len, nullptr, refuse_slip,
+                               policy->bucket, err);
+
+    if (rc != 0) {
+        return err_wrap(err, rc, "%s", path);
+    }
+    warn_of_documents(NULL, policy);
+    result_texts(o->json, STRINGS("file", path, "bucket", policy->bucket));
+    return 0;
+}
+
+/* What is sent leaves no default to the server, whose release may differ. */
+static int ask_server(const struct cli_options *o, const char *verb,
+                      const struct buf *stored,
+                      const struct store_policy *policy, struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf written = {};
+
+    warn_of_locks(o, policy->bucket, policy);
+    if (strcmp(verb, "diff") == 0) {
+        return diff(o, stored, policy->bucket, err);
+    }
+    policy_text_to_written(stored->data, stored->len, &written);
+    return strcmp(verb, "dry-run") == 0
+               ? dry_run(o, &written, err)
+               : cli_show_post(o, PATH, NULL, &written, NULL, err);
+}
+
 /* Read here first: an error names the file. */
 static int with_file(const struct cli_options *o, const char *verb,
                      const char *path, struct err *err)
 {
+    [[gnu::cleanup(buf_free)]] struct buf file = {};
+    [[gnu::cleanup(buf_free)]] struct buf stored = {};
     struct store_policy *policy = NULL;
-    struct buf file = {0};
     int rc = text_file_value(strcmp(path, "-") == 0 ? "/dev/stdin" : path,
                              STORE_POLICY_BYTES_MAX, &file, err);
 
-    if (rc == 0) {
-        rc = store_policy_read(file.data, file.len, &policy, err);
-        rc = rc != 0 ? rc : redact_names_validate_bucket(policy, err);
-        err_wrap(err, rc, "%s", path);
+    if (rc != 0) {
+        return rc;
     }
-    if (rc == 0 && strcmp(verb, "check") == 0) {
-        warn_of_documents(NULL, policy);
-        result_texts(o->json, STRINGS("file", path, "bucket", policy->bucket));
-    } else if (rc == 0) {
-        warn_of_locks(o, policy->bucket, policy);
-        rc = strcmp(verb, "diff") == 0 ? diff(o, &file, policy->bucket, err)
-             : strcmp(verb, "dry-run") == 0
-                 ? dry_run(o, &file, err)
-                 : cli_show_post(o, PATH, NULL, &file, NULL, err);
+    policy_text_to_stored(file.data, file.len, &stored);
+    rc = store_policy_read(stored.data, stored.len, &policy, err);
+    if (rc != 0) {
+        return err_wrap(err, rc, "%s", path);
+    }
+    rc = err_wrap(err, redact_names_validate_bucket(policy, err), "%s", path);
+    if (rc == 0) {
+        rc = strcmp(verb, "check") == 0
+                 ? check(o, path, &stored, policy, err)
+                 : ask_server(o, verb, &stored, policy, err);
     }
     if (rc == 0 && strcmp(verb, "diff") != 0) {
         print_periods(o, policy);
     }
     store_policy_free(policy);
-    buf_free(&file);
     return rc;
 }
 

@@ -128,7 +128,8 @@ static int put_rules(const struct move_bucket *b, const struct json_node *rules,
     int rc;
 
     buf_append(&body, rules->raw, rules->raw_len);
-    rc = answer_post(b->client, "/-/policy", NULL, &body, NULL, err);
+    rc = answer_post(b->client, "/-/policy", STRINGS("copied", ""), &body, NULL,
+                     err);
     if (rc == 0) {
         printf("%s: its rules were copied\n", b->name);
     }

@@ -160,7 +160,8 @@ void admin_access_json(struct store *store, struct json_writer *w);
 
 /* ---- admin_denials.c ---- */
 
-/* Writes the members "idle_denials", "access_advice" and "deny_gaps". */
+/* Writes the members "idle_denials", "bad_rules", "access_advice" and
+ * "deny_gaps". */
 void admin_denials_json(struct request *r);
 
 /* ---- admin_subject.c ---- */

@@ -4,8 +4,8 @@
  * data of such a bucket from links, sites and remote classes
  * (policy_is_resident). This gate is for the ways out that carry names,
  * metadata or keys. Each asks when it is set up, and whenever it acts. It
- * closes only for a strict policy, because a remote or a target may well stand
- * within the zones, and only the operator knows.
+ * stays open for a policy that is not strict, whose operator knows that the
+ * remotes and targets stand within the zones.
  *
  * Each function returns ERR_DENIED, with the reason, if the way is closed.
  * After any other error the answer is unknown.

@@ -4,7 +4,8 @@
  *     GET ?bucket=B&key=K    what it means for each version of a key, and why
  *     GET ?bucket=B&removal  also has the notices that DELETE would give
  *     POST                   the body is the policy of the bucket that it names
- *     POST ?dry-run          what it would mean for what is there, changing
+ *     POST ?copied           the body is a policy as another store has stored
+ * it POST ?dry-run          what it would mean for what is there, changing
  *                            nothing; with &after=K, the "next" of the answer
  *                            before, only more of what it lists; with
  *                            &slice=N, only of about N versions
@@ -23,6 +24,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/policy_notices.h"
 #include "gateway/admin/buckets/redact_names.h"
+#include "gateway/admin/buckets/rule_slips.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
@@ -32,6 +34,7 @@
 #include "meta/tables/registry/meta_cluster.h"
 #include "policy/kept_locks.h"
 #include "policy/object_facts.h"
+#include "policy/policy_text.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
 #include "store/expiry/version_end.h"
@@ -503,13 +506,33 @@ static int meet_needs(struct request *r, const struct meta_bucket *bucket,
                : rc;
 }
 
+/* A copy of another store's policy is no new one, and keeps its meaning. */
+static int refuse_slips(struct request *r, const struct meta_bucket *bucket,
+                        struct err *err)
+{
+    if (admin_boolean(r, "copied")) {
+        return 0;
+    }
+    struct store_policy *present = policy_of_bucket(bucket);
+    int rc =
+        rule_slips_refuse(r->store, bucket->name, &r->document, present, err);
+
+    store_policy_free(present);
+    return rc;
+}
+
 /* The member "refused": why it could not be kept as things are. */
 static void put_refused(struct request *r, const struct meta_bucket *bucket,
                         const struct store_policy *policy)
 {
     struct json_writer *w = r->json;
+    struct err slip = {};
 
     json_write_array(w, "refused");
+    /* The answer would tell whether keys begin with a prefix. */
+    if (may_see_versions(r, bucket) && refuse_slips(r, bucket, &slip) != 0) {
+        json_write_text(w, NULL, slip.text);
+    }
     for (size_t n = 0; n < count_needs(policy); n++) {
         struct err err = {{0}};
         if (meet_need(r->store, bucket, policy, n, true, &err) != 0) {
@@ -598,8 +621,11 @@ static int propose(struct request *r, const char *bucket, const void *value,
 static int put(struct request *r, const struct meta_bucket *bucket,
                const struct store_policy *policy, struct err *err)
 {
-    int rc;
+    int rc = refuse_slips(r, bucket, err);
 
+    if (rc != 0) {
+        return err_wrap(err, rc, "policy");
+    }
     if (!is_inside(r, policy)) {
         return ADMIN_REPLIED;
     }
@@ -614,6 +640,15 @@ static int put(struct request *r, const struct meta_bucket *bucket,
     return rc;
 }
 
+static void convert_to_stored(struct buf *document)
+{
+    struct buf stored = {};
+
+    policy_text_to_stored(document->data, document->len, &stored);
+    buf_free(document);
+    *document = stored;
+}
+
 int admin_policy_put(struct request *r, struct err *err)
 {
     const struct buf *text = &r->document;
@@ -621,10 +656,14 @@ int admin_policy_put(struct request *r, struct err *err)
     struct store_policy *policy = NULL;
     int rc;
 
+    if (!admin_boolean(r, "copied")) {
+        convert_to_stored(&r->document);
+    }
     if (store_policy_read(text->data, text->len, &policy, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "policy");
     }
-    if (redact_names_validate_bucket(policy, err) != 0) {
+    if (!admin_boolean(r, "copied") &&
+        redact_names_validate_bucket(policy, err) != 0) {
         store_policy_free(policy);
         return err_wrap(err, ERR_BAD_INPUT, "policy");
     }
@@ -673,11 +712,23 @@ static int judge_declared(struct request *r, const struct meta_bucket *b,
     const struct meta_config *c = &b->config[META_CONFIG_STORE_POLICY];
     const char *present = c->value != NULL ? (const char *)c->value : "";
     struct store_policy *policy = NULL;
-    struct buf text = {0}, lines = {0};
+    struct buf declared = {0}, text = {0}, lines = {0};
     int rc;
 
-    (void)kept_locks_add_declared(present, document, &text, &lines);
+    policy_text_to_stored(document->raw, document->raw_len, &declared);
+    struct json_tree *tree = json_tree_of((const char *)declared.data);
+
+    if (tree == nullptr) {
+        buf_free(&declared);
+        return err_set(err, ERR_LIMIT, "is too large");
+    }
+    (void)kept_locks_add_declared(present, json_tree_root(tree), &text, &lines);
+    json_tree_free(tree);
+    buf_free(&declared);
     rc = store_policy_read(text.data, text.len, &policy, err);
+    if (rc == 0) {
+        rc = rule_slips_refuse(r->store, policy->bucket, &text, old, err);
+    }
     if (rc == 0 && strcmp(present, (const char *)text.data) != 0) {
         policy_notices_declared(r, b, policy);
         rc = judge_new(r, b, old, policy, err);
@@ -693,7 +744,6 @@ int admin_policy_judge(struct request *r, struct meta_bucket *b, const char *ec,
                        const struct json_node *document, struct err *err)
 {
     struct meta_config *code = &b->config[META_CONFIG_ERASURE];
-    const struct meta_config *was = &b->config[META_CONFIG_STORE_POLICY];
     struct store_policy *old = policy_of_bucket(b);
     struct ec_policy wanted = r->store->policy;
     int rc = 0;
@@ -706,9 +756,7 @@ int admin_policy_judge(struct request *r, struct meta_bucket *b, const char *ec,
         free(code->value);
         code->value = (uint8_t *)mem_strdup(ec);
     }
-    if (rc == 0 && document != NULL &&
-        (was->len != document->raw_len ||
-         memcmp(was->value, document->raw, was->len) != 0)) {
+    if (rc == 0 && document != NULL) {
         rc = err_wrap(err, judge_declared(r, b, old, document, err), "policy");
     }
     store_policy_free(old);

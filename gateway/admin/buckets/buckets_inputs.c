@@ -31,6 +31,9 @@ ADMIN_INPUTS(AdminPolicyPut,
         IN_TEXT("after",
             "The next of the previous answer, to get only more of what it "
             "lists", .with = "dry-run"),
+        IN_BOOLEAN("copied",
+            "The body is a policy as another store has stored it, and keeps "
+            "that meaning"),
         IN_SLICE("dry-run")),
     .document = "docs/policy.schema.json");
 

@@ -1,6 +1,5 @@
 #include "gateway/admin/buckets/policy_notices.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/json/json_tree.h"
@@ -134,47 +133,6 @@ static void say_purposes(const struct store_words *words, struct buf *lines)
     }
 }
 
-static bool has_url_escape(const char *text)
-{
-    uint8_t byte;
-
-    for (const char *p = strchr(text, '%'); p != NULL; p = strchr(p + 1, '%')) {
-        if (text_unhex(p + 1, strnlen(p + 1, 2), &byte, 1)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void say_prefix(const char *prefix, const char *what, struct buf *lines)
-{
-    buf_str(lines, "prefix: ");
-    json_write_quoted(lines, prefix);
-    buf_printf(lines, " %s\n", what);
-}
-
-/* A rule with such a prefix probably covers nothing. */
-static void say_prefix_slips(const char *prefix, struct buf *lines)
-{
-    if (strchr(prefix, '*') != NULL) {
-        say_prefix(prefix, "takes its * literally", lines);
-    }
-    if (strstr(prefix, "${") != NULL || strstr(prefix, "{{") != NULL) {
-        say_prefix(prefix, "is taken literally; no variable in it is expanded",
-                   lines);
-    }
-    if (has_url_escape(prefix)) {
-        say_prefix(prefix, "is taken literally, and not decoded like a URL",
-                   lines);
-    }
-    if (prefix[0] == '/' || text_starts(prefix, "s3://")) {
-        say_prefix(prefix,
-                   "covers only keys that begin exactly so; write a folder "
-                   "without the bucket or a leading slash",
-                   lines);
-    }
-}
-
 static void say_rule(const struct store_rule *rule, struct buf *lines)
 {
     say_purposes(&rule->purposes, lines);
@@ -195,7 +153,6 @@ static void say_rule(const struct store_rule *rule, struct buf *lines)
                 "point-in-time recovery cannot go back before that; "
                 "\"at_end\": \"delete\" keeps both\n");
     }
-    say_prefix_slips(rule->prefix, lines);
 }
 
 /* ---- rules that overlap ---- */
@@ -321,11 +278,6 @@ void policy_warnings(const struct store_policy *old,
                 "nobody can shorten or remove a rule in compliance mode, not "
                 "even root\n");
     }
-    if (!new->strict && (new->catalogue_confined || new->keys_confined)) {
-        buf_str(lines,
-                "without \"strict\": true, residency does not keep names and "
-                "keys from remotes and event targets\n");
-    }
 }
 
 bool policy_name_is_listed(const char *name)
@@ -432,10 +384,9 @@ static void check_sites(struct request *r)
     buf_free(&urls);
 }
 
-static bool has_versions(struct request *r, const char *bucket,
-                         const char *prefix)
+static bool has_versions(struct request *r, const char *bucket)
 {
-    struct meta_cursor c = meta_cursor_versions(r->store->meta, bucket, prefix);
+    struct meta_cursor c = meta_cursor_versions(r->store->meta, bucket, "");
     bool has = meta_cursor_next(&c) != NULL;
 
     return meta_cursor_close(&c, 0, NULL) != 0 || has;
@@ -447,34 +398,13 @@ static void check_zones(struct request *r, const struct meta_bucket *bucket,
     struct store_policy *old = policy_of_bucket(bucket);
 
     if (new->realm != 0 && (old == NULL || old->realm != new->realm) &&
-        has_versions(r, new->bucket, "")) {
+        has_versions(r, new->bucket)) {
         notices_add(r,
                     "the existing objects can leave old copies outside the "
                     "zones for 8 days, even on servers that join later, and in "
                     "backups of the catalogue; a new bucket avoids that");
     }
     store_policy_free(old);
-}
-
-/* A bucket may well have a folder of its own name. Only that folder is looked
- * for, so that the warning cannot be used to search for keys. */
-static void check_prefixes(struct request *r, const struct store_policy *new)
-{
-    char folder[META_BUCKET_MAX + sizeof "/"];
-
-    snprintf(folder, sizeof folder, "%s/", new->bucket);
-    for (size_t i = 0; i < new->count; i++) {
-        if (!text_starts(new->rules[i].prefix, folder)) {
-            continue;
-        }
-        if (!has_versions(r, new->bucket, folder)) {
-            notices_add(r,
-                        "rules[%zu].prefix: no key begins with %s; write a "
-                        "folder without the bucket",
-                        i, folder);
-        }
-        return;
-    }
 }
 
 static void check_store(struct request *r, const struct meta_bucket *bucket,
@@ -491,7 +421,6 @@ static void check_store(struct request *r, const struct meta_bucket *bucket,
     }
     if (new != NULL) {
         check_zones(r, bucket, new);
-        check_prefixes(r, new);
         check_sites(r);
     }
 }

@@ -12,6 +12,7 @@
 #include "gateway/access/policy_door.h"
 #include "gateway/access/policy_lint.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/buckets/rule_slips.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/meta_account.h"
 #include "meta/tables/users/meta_user.h"
@@ -46,6 +47,7 @@ struct findings {
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards: */
 static struct findings idle = {.report.bytes_max = IDLE_BYTES};
+static struct report slips = {.bytes_max = IDLE_BYTES}; /* of bucket rules */
 static uint64_t searched, rest_until_ms; /* the revision of @idle, plus 1 */
 static struct buf advice;                /* lines, as old as @idle */
 static struct report gaps = {.bytes_max = GAP_BYTES};
@@ -262,6 +264,22 @@ static bool search_idle(struct store *store)
     return done;
 }
 
+static void note_slip(void *report, const char *line)
+{
+    report_add(report, line);
+}
+
+static bool search_slips(struct store *store)
+{
+    struct err err = {};
+
+    report_begin(&slips);
+    int rc = rule_slips_each_stored(store, note_slip, &slips, &err);
+
+    report_end(&slips);
+    return rc == 0;
+}
+
 static void put_lines(struct json_writer *w, const char *name,
                       const struct buf *lines)
 {
@@ -282,10 +300,12 @@ void admin_denials_json(struct request *r)
     now_ms = clock_mono_ms();
     if (revision != searched && now_ms >= rest_until_ms &&
         atomic_load(&r->store->ready)) {
-        searched = search_idle(r->store) ? revision : 0;
+        searched =
+            search_idle(r->store) && search_slips(r->store) ? revision : 0;
         rest_until_ms = now_ms + (clock_mono_ms() - now_ms) / STEP_MS * REST_MS;
     }
     put_lines(r->json, "idle_denials", &idle.report.lines);
+    put_lines(r->json, "bad_rules", &slips.lines);
     put_lines(r->json, "access_advice", &advice);
     json_write_object(r->json, "deny_gaps");
     put_lines(r->json, "versions", &gaps.lines);

@@ -41,17 +41,30 @@ static void record_drop(void *row)
     free(r->value);
 }
 
-int meta_records(struct meta *m, enum meta_record_kind kind,
-                 struct meta_record **out, size_t *count, struct err *err)
+static int list_records(struct meta *m, bool local, enum meta_record_kind kind,
+                        struct meta_record **out, size_t *count,
+                        struct err *err)
 {
-    struct query q = meta_query(
-        meta_first(m), err,
+    struct query q = meta_query_as(
+        meta_first(m), local, err,
         SQL("SELECT name, value FROM bucket"
             " JOIN bucket_config ON bucket_config.bucket = id AND kind = ?1"
             " ORDER BY name",
             U64(kind)));
 
     return QUERY_ROWS(q, record_row, record_drop, out, count);
+}
+
+int meta_records(struct meta *m, enum meta_record_kind kind,
+                 struct meta_record **out, size_t *count, struct err *err)
+{
+    return list_records(m, !READ_LOCAL, kind, out, count, err);
+}
+
+int meta_records_local(struct meta *m, enum meta_record_kind kind,
+                       struct meta_record **out, size_t *count, struct err *err)
+{
+    return list_records(m, READ_LOCAL, kind, out, count, err);
 }
 
 void meta_records_free(struct meta_record *list, size_t count)

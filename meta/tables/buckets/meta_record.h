@@ -30,6 +30,10 @@ struct meta_record {
  * meta_records_free. */
 int meta_records(struct meta *m, enum meta_record_kind kind,
                  struct meta_record **out, size_t *count, struct err *err);
+/* The same from this server's copy, which answers without a majority too. */
+[[nodiscard]] int meta_records_local(struct meta *m, enum meta_record_kind kind,
+                                     struct meta_record **out, size_t *count,
+                                     struct err *err);
 void meta_records_free(struct meta_record *list, size_t count);
 
 struct meta_record_change {

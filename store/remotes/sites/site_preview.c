@@ -62,7 +62,8 @@ static void count_there(struct store *store, const struct site *site,
 
     if (site_client(store, site, &client, &err) == 0 &&
         s3_client_tell(client, "/-/policy",
-                       STRINGS("dry-run", "", "slice", DECIMAL(VERSIONS_MAX)),
+                       STRINGS("dry-run", "", "copied", "", "slice",
+                               DECIMAL(VERSIONS_MAX)),
                        text, strlen(text), &json, &err) == 0) {
         answer = json_tree_of((const char *)json.data);
     }

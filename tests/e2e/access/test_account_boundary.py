@@ -299,10 +299,9 @@ def test_root_means_root(store, root, tmp):
     root.s3.create_bucket(Bucket="for-root")
     with open(tmp + "/rules.json", "w") as file:
         json.dump({"version": 1, "bucket": "for-root", "rules": [
-            {"name": "all", "privacy": {"sealing": "cluster", "may_open": ["root", "opens"]}},
-            {"name": "none", "prefix": "a/*", "privacy": {"sealing": "cluster"}}]}, file)
+            {"name": "all", "privacy": {"sealing": "cluster", "may_open": ["root", "opens"]}}]}, file)
     said = store.cli("policy", "apply", file.name).stderr.decode()
-    assert 'may_open: "opens" is no' in said and '"a/*"' in said and said.count("warning") == 2
+    assert 'may_open: "opens" is no' in said and said.count("warning") == 1
     root.s3.put_object(Bucket="for-root", Key="k")
     assert root.reads("for-root") and not ann.reads("for-root")
     for user, entry in ("root", b"BUCKET_CREATE"), ("opens", b"store policy"):

@@ -20,7 +20,7 @@ page = console_fixtures.page  # a fixture
 
 COMPACT = (",", ":")  # the console writes JSON so, and the store keeps the text
 HOLD = {"name": "court", "retention": {"hold": True, "minimum": "1d"}}
-ODD = [{"name": "law", "prefix": "a*", "retention": {"minimum": "1d", "mode": "compliance"}},
+ODD = [{"name": "law", "prefix": "a", "retention": {"minimum": "1d", "mode": "compliance"}},
        {"name": "brief", "prefix": "b", "retention": {"maximum": "9d", "at_end": "erase"}}]
 DENY = {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]}
 NARROW = {"Version": "2012-10-17", "Statement": [
@@ -61,7 +61,7 @@ ACTIONS = [
     action("policy-rm", "mb @; policy apply hold", "policy rm @", "policy/@", ["Remove rule 1", "Remove"],
            "policy show @", 2, slow=False),
     action("policy-apply", "mb @", "policy apply odd", "policy/@",
-           [*as_json("Data policy", FILES["odd"]), "Save"], "policy show @", 4),
+           [*as_json("Data policy", FILES["odd"]), "Save"], "policy show @", 3),
     action("group-rm", GROUP, "group rm @", "groups/@", ["Delete group", "Delete"], "group show @", 2, slow=False),
     action("member-rm", GROUP, "group rm @ @", "groups/@", ["Remove @"], "user policy @", 2),
     action("ec", "mb @", "bucket set @ --ec 4+0", "bucket/@", ["Edit storage", {"ec": "4+0"}, "Save"], "bucket show @", 1),

@@ -37,7 +37,7 @@ def privacy(**more):
 
 GOOD = [
     rule(), rule(prefix="", about="why"),
-    retention(minimum="12h"), retention(minimum="7y", mode="compliance"),
+    retention(minimum="90min"), retention(minimum="7y", mode="compliance"),
     retention(maximum="30d", at_end="erase", versions=0, hold=False),
     privacy(sealing="none"), privacy(sealing="cluster", key="k"),
     privacy(sealing="end-to-end", recipients=[RECIPIENT]),
@@ -58,7 +58,7 @@ BAD = [
     {**rule(), "bucket": "ab"}, {**rule(), "more": 1}, {**rule(), "rules": []},
     {**rule(), "rules": [{}]}, rule(colour=1), rule(name=""), rule(prefix=3),
     rule(retention=[]), retention(minimum="7"), retention(minimum=7),
-    retention(minimum="1w"), retention(mode="compliance"),
+    retention(minimum="1w"), retention(maximum="6m"), retention(mode="compliance"),
     retention(minimum="1d", mode="x"), retention(at_end="delete"),
     retention(maximum="1d", at_end="burn"), retention(versions=-1),
     retention(versions=1.5), retention(hold="yes"), privacy(sealing="x"),
@@ -197,7 +197,7 @@ def test_a_server_whose_clock_lags_makes_nothing_older(store, tmp_path):
         store.clock.set(store.day * 86400)
     made = store.request("HEAD", "young", "k").headers["last-modified"]
     assert parsedate_to_datetime(made).timestamp() > now - 60
-    policy = retention(minimum="5m", mode="compliance")
+    policy = retention(minimum="300s", mode="compliance")
     store.apply(tmp_path, {**policy, "bucket": "young"})
     [told] = store.explain("young", "k")
     reply = store.remove("young", "k", told["version"])

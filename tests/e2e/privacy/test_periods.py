@@ -25,7 +25,7 @@ def test_a_policy_repeats_its_periods(server, s3, bucket, tmp):
     path = f"{tmp}/rules.json"
     with open(path, "w") as file:
         json.dump({"version": 1, "bucket": bucket, "rules": [
-            {"name": "half", "prefix": "soon/", "retention": {"maximum": "600m", "at_end": "erase"}},
+            {"name": "half", "prefix": "soon/", "retention": {"maximum": "600min", "at_end": "erase"}},
             {"name": "long", "prefix": "late/", "retention": {"maximum": "7y", "versions": 2}}]}, file)
     found = json.loads(said(server, "policy", "dry-run", path, "--json").stdout)
     assert (found["due"], found["due_in_day"], found["due_later"]) == (0, 2, 1)
@@ -70,8 +70,8 @@ def test_a_shorter_audit_log_is_asked_about(server):
 def test_a_hold_is_repeated(server, tmp):
     with open(f"{tmp}/hold.json", "w") as file:
         json.dump({"version": 1, "bucket": "logs", "rules": [
-            {"name": "case", "prefix": "log/*", "retention": {"hold": True}}]}, file)
-    assert 'begin with "log/*": no version is removed' in said(
+            {"name": "case", "prefix": "log/", "retention": {"hold": True}}]}, file)
+    assert 'begin with "log/": no version is removed' in said(
         server, "policy", "check", f"{tmp}/hold.json").stdout
 
 
@@ -185,11 +185,10 @@ def test_a_policy_that_protects_less_says_so(server, bucket, tmp):
         with open(f"{tmp}/private.json", "w") as file:
             json.dump({"version": 1, "bucket": bucket, "rules": [{"name": "r", "prefix": prefix, "privacy": privacy}]}, file)
         text = said(server, "policy", verb, file.name).stderr
-        return [word for word in ("widens may_open", "sealing", "access_log", "leading slash") if word in text]
+        return [word for word in ("widens may_open", "sealing", "access_log") if word in text]
 
     assert warned("apply") == warned("dry-run", prefix="") == []
     assert warned("dry-run", users=("root", "/ann")) == ["widens may_open"]
     assert warned("dry-run", access_log="writes") == ["access_log"]
     assert warned("dry-run", prefix="a/b/") == ["widens may_open", "sealing", "access_log"]
-    assert "leading slash" in warned("check", prefix="/a/") and "leading slash" in warned("check", prefix="s3://b/a/")
     assert "widens may_open" in said(server, "policy", "rm", bucket).stderr

@@ -94,9 +94,6 @@ def test_slips_are_pointed_out(server, s3, tmp_path):
     assert "1 versions have no allowed purpose" in dry_run(privacy={"purpose": ["care"]})
     assert "is one value" in dry_run(privacy={"purpose": ["care, billing"]})
     assert "is an ARN" in dry_run(privacy={"sealing": "cluster", "may_open": ["arn:aws:iam::123456789012:user/ann"]})
-    assert "no key begins with slips/" in dry_run(prefix="slips/a/", retention={"maximum": "1y"})
-    s3.put_object(Bucket="slips", Key="slips/b", Body=b"x")
-    assert "warning" not in dry_run(prefix="slips/a/", retention={"maximum": "1y"})
     assert b"in the future" in server.cli("audit", "ls", "--since", "2999-01-01").stderr
 
 
@@ -104,15 +101,3 @@ def test_a_policy_comes_from_a_pipe():
     done = subprocess.run([GODWIT, "policy", "check", "-", "--json"], input=json.dumps(document("piped", UNSEALED)),
                           env=environment(), capture_output=True, text=True, check=True, timeout=60)
     assert json.loads(done.stdout)["bucket"] == "piped"
-
-
-def test_a_variable_or_a_url_escape_in_a_prefix_is_warned_of(make_server, tmp_path):
-    s, path = make_server(), tmp_path / "rules"
-    s.cli("mb", "cases")
-    variable, escape = b"no variable in it is expanded", b"not decoded like a URL"
-    for prefix, warnings in (("${CASE}/", [variable]), ("{{ case }}/", [variable]), ("$RECYCLE.BIN/", []),
-                             ("case%201/", [escape]), ("100%/", []), ("5%a", [])):
-        path.write_text(json.dumps({"version": 1, "bucket": "cases", "rules": [
-            {"name": "a", "prefix": prefix, "retention": {"hold": True}}]}))
-        said = s.cli("policy", "apply", str(path)).stderr
-        assert [each for each in (variable, escape) if each in said] == warnings

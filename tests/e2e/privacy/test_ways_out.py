@@ -22,7 +22,7 @@ def pair():
 @pytest.fixture
 def confine(pair, tmp_path):
     def run(*lists, strict=True):
-        more = {"strict": True} if strict and {"catalogue", "keys"} & set(lists) else {}
+        more = {} if strict else {"strict": False}
         (tmp_path / "policy.json").write_text(json.dumps(
             {"version": 1, "bucket": "clinic", "residency": dict.fromkeys(("data", *lists), ["eu"]) | more}))
         done = pair.here.cli("policy", "apply", str(tmp_path / "policy.json"), check=False)
@@ -53,7 +53,7 @@ def test_a_confined_catalogue_is_not_copied(pair, confine):
     assert confine("catalogue")
 
 
-def test_without_strict_the_operator_knows_where_a_target_stands(pair, confine):
+def test_with_strict_false_the_operator_knows_where_a_target_stands(pair, confine):
     assert confine("catalogue", "keys", strict=False)
     assert notify(pair.root, "clinic", "hook") == "OK"
     assert b"warning: the residency of clinic" in pair.here.cli("catalogue", "follow", "dr/copies").stderr

@@ -41,7 +41,7 @@ class Store:
         path = f"{self.folder}/policy.json"
         with open(path, "w", encoding="utf-8") as file:
             json.dump({"version": 1, "bucket": bucket, "rules": [
-                {"name": "short", "retention": {"maximum": "1m", "at_end": "delete"}}]}, file)
+                {"name": "short", "retention": {"maximum": "1min", "at_end": "delete"}}]}, file)
         self.cli("policy", "apply", path)
         run_job(self.server, "lifecycle")
 

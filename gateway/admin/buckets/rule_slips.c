@@ -1,0 +1,101 @@
+#include "gateway/admin/buckets/rule_slips.h"
+
+#include <stdlib.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/tables/buckets/meta_record.h"
+#include "meta/tables/objects/meta_cursor.h"
+#include "policy/policy_slips.h"
+#include "store/store.h"
+
+struct search {
+    struct store *store;
+    const char *bucket;
+    void (*fn)(void *arg, const char *line);
+    void *arg;
+};
+
+static int is_meant(const struct search *s, const struct policy_slip *slip,
+                    bool *is, struct err *err)
+{
+    if (slip->unless_key == nullptr) {
+        *is = false;
+        return 0;
+    }
+    struct meta_cursor c =
+        meta_cursor_versions(s->store->meta, s->bucket, slip->unless_key);
+
+    c.query.max = 1;
+    bool found = meta_cursor_next(&c) != nullptr;
+
+    meta_cursor_skip_rest(&c);
+    int rc = meta_cursor_close(&c, 0, err);
+
+    if (rc != 0 && rc != ERR_NO_BUCKET) {
+        return rc;
+    }
+    *is = found;
+    return 0;
+}
+
+static int refuse(void *search, const struct policy_slip *slip, struct err *err)
+{
+    bool is;
+    int rc = is_meant(search, slip, &is, err);
+
+    if (rc != 0 || is) {
+        return rc;
+    }
+    return err_set(err, ERR_BAD_INPUT, "%s%s", slip->text,
+                   slip->unless_key != nullptr
+                       ? "; if keys really begin so, store one of them first"
+                       : "");
+}
+
+int rule_slips_refuse(struct store *store, const char *bucket,
+                      const struct buf *stored,
+                      const struct store_policy *present, struct err *err)
+{
+    struct search s = {.store = store, .bucket = bucket};
+
+    return policy_slips_each(stored->data, stored->len, present, refuse, &s,
+                             err);
+}
+
+static int tell(void *search, const struct policy_slip *slip, struct err *err)
+{
+    const struct search *s = search;
+    bool is;
+    int rc = is_meant(s, slip, &is, err);
+
+    if (rc != 0 || is) {
+        return rc;
+    }
+    char *line = mem_printf("bucket %s, %s", s->bucket, slip->text);
+
+    s->fn(s->arg, line);
+    free(line);
+    return 0;
+}
+
+int rule_slips_each_stored(struct store *store,
+                           void (*fn)(void *arg, const char *line), void *arg,
+                           struct err *err)
+{
+    struct meta_record *list = nullptr;
+    size_t count = 0;
+    int rc = meta_records_local(store->meta,
+                                (enum meta_record_kind)META_CONFIG_STORE_POLICY,
+                                &list, &count, err);
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        struct search s = {store, list[i].bucket, fn, arg};
+
+        rc = policy_slips_each(list[i].value, list[i].len, nullptr, tell, &s,
+                               err);
+    }
+    meta_records_free(list, count);
+    return rc;
+}

@@ -1,0 +1,210 @@
+#include "policy/policy_slips.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "policy/store_policy.h"
+
+struct search {
+    const struct store_policy *policy, *present;
+    const char *folder; /* the bucket's name and a slash */
+    policy_slip_fn *fn;
+    void *arg;
+};
+
+/* ---- prefixes ---- */
+
+static bool has_url_escape(const char *text)
+{
+    uint8_t byte;
+
+    for (const char *p = strchr(text, '%'); p != NULL; p = strchr(p + 1, '%')) {
+        if (text_unhex(p + 1, strnlen(p + 1, 2), &byte, 1)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns what follows the parts of an address that are no part of a key. */
+static const char *skip_address(const char *prefix, const char *folder)
+{
+    if (text_starts(prefix, "s3://") || text_starts(prefix, "arn:aws:s3:::")) {
+        prefix += text_starts(prefix, "s3://") ? strlen("s3://") : 0;
+        prefix += strcspn(prefix, "/");
+        return prefix + strspn(prefix, "/");
+    }
+    prefix += text_starts(prefix, "./");
+    prefix += strspn(prefix, "/");
+    return prefix + (text_starts(prefix, folder) ? strlen(folder) : 0);
+}
+
+/* Appends what to write for @prefix, and nothing if it looks right. */
+static void correct_prefix(const struct search *s, const char *prefix,
+                           struct buf *advice)
+{
+    const char *key = skip_address(prefix, s->folder);
+    size_t len = strcspn(key, "*");
+
+    if (strstr(prefix, "${") != nullptr || strstr(prefix, "{{") != nullptr) {
+        buf_str(advice, "no variable in it is expanded, so write its value");
+    } else if (key[len + strspn(key + len, "*")] != '\0') {
+        buf_str(advice,
+                "its * is no wildcard, so write a rule for each folder");
+    } else if (key != prefix || key[len] == '*' || has_url_escape(key)) {
+        struct buf meant = {};
+
+        if (!text_uri_decode(&meant, key, len)) {
+            buf_clear(&meant);
+            buf_append(&meant, key, len);
+        }
+        buf_str(advice, "it is taken literally, so write ");
+        json_write_quoted(advice, meant.len > 0 ? (char *)meant.data : "");
+        buf_free(&meant);
+    } else if (store_policy_readable(s->policy, prefix, strlen(prefix)) !=
+               nullptr) {
+        buf_str(advice,
+                "names are sealed there, so leave it out, or write the "
+                "sealed name of the folder as godwit ls shows it");
+    }
+}
+
+static int find_in_prefix(const struct search *s, const struct store_rule *rule,
+                          const struct store_rule *old, struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf advice = {};
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
+
+    if (old != nullptr && (old->hold || !rule->hold) &&
+        (old->minimum_ms != 0 || rule->minimum_ms == 0)) {
+        return 0;
+    }
+    correct_prefix(s, rule->prefix, &advice);
+    if (advice.len == 0) {
+        return 0;
+    }
+    buf_printf(&text, "rules[%td].prefix: ", rule - s->policy->rules);
+    json_write_quoted(&text, rule->prefix);
+    buf_printf(&text, " would match no key: %s", (char *)advice.data);
+    /* A bucket that has a folder of its own name can get more keys in it. */
+    bool is_own_folder = text_starts(rule->prefix, s->folder) &&
+                         strpbrk(rule->prefix, "*{%") == nullptr &&
+                         store_policy_readable(s->policy, rule->prefix,
+                                               strlen(rule->prefix)) == nullptr;
+
+    return s->fn(
+        s->arg,
+        &(struct policy_slip){(char *)text.data,
+                              is_own_folder ? s->folder : rule->prefix},
+        err);
+}
+
+/* ---- durations ---- */
+
+static int find_in_durations(const struct search *s,
+                             const struct json_node *written,
+                             const struct store_rule *rule,
+                             const struct store_rule *old, struct err *err)
+{
+    const struct store_rule *was =
+        old != nullptr ? old : &(struct store_rule){};
+    const struct {
+        const char *path;
+        uint64_t ms, old_ms;
+    } durations[] = {{"retention.minimum", rule->minimum_ms, was->minimum_ms},
+                     {"retention.maximum", rule->maximum_ms, was->maximum_ms},
+                     {"recode.after", rule->recode_ms, was->recode_ms}};
+
+    for (size_t i = 0; i < sizeof durations / sizeof durations[0]; i++) {
+        const char *spelt = json_text_or(written, durations[i].path, "");
+        unsigned long long n = durations[i].ms / 60000;
+
+        if (!text_ends(spelt, "m") || durations[i].ms == durations[i].old_ms) {
+            continue;
+        }
+        /* Twelve months are rounded up to whole days, as a year is. */
+        char *text = mem_printf(
+            "rules[%td].%s: m can mean minutes or months; write \"%llumin\" "
+            "for minutes, or \"%llud\" for months",
+            rule - s->policy->rules, durations[i].path, n,
+            (n * 1461 + 47) / 48);
+        int rc = s->fn(s->arg, &(struct policy_slip){text, nullptr}, err);
+
+        free(text);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
+/* ---- rules ---- */
+
+/* Returns the rule of the present policy that @rule continues, or NULL. A lock
+ * that godwit apply keeps may have got another name (kept_locks.h). */
+static const struct store_rule *find_old(const struct store_policy *present,
+                                         const struct store_rule *rule)
+{
+    for (size_t i = 0; present != nullptr && i < present->count; i++) {
+        const struct store_rule *old = &present->rules[i];
+        bool is_kept = text_starts(rule->name, "kept-") &&
+                       old->hold == rule->hold &&
+                       old->minimum_ms == rule->minimum_ms;
+
+        if (strcmp(old->prefix, rule->prefix) == 0 &&
+            (is_kept || strcmp(old->name, rule->name) == 0)) {
+            return old;
+        }
+    }
+    return nullptr;
+}
+
+static int find_in_rules(const struct search *s, const struct json_node *root,
+                         struct err *err)
+{
+    size_t i = 0;
+
+    JSON_EACH (written, root, "rules") {
+        CHECK(i < s->policy->count); /* both were read from the same text */
+        const struct store_rule *rule = &s->policy->rules[i++];
+        const struct store_rule *old = find_old(s->present, rule);
+        int rc = find_in_prefix(s, rule, old, err);
+
+        if (rc != 0) {
+            return rc;
+        }
+        rc = find_in_durations(s, written, rule, old, err);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
+int policy_slips_each(const void *stored, size_t len,
+                      const struct store_policy *present, policy_slip_fn *fn,
+                      void *arg, struct err *err)
+{
+    struct store_policy *policy;
+    struct json_tree *tree;
+    int rc = store_policy_read(stored, len, &policy, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    CHECK(json_tree_read(stored, len, &tree, err) == 0);
+    char *folder = mem_printf("%s/", policy->bucket);
+
+    rc = find_in_rules(&(struct search){policy, present, folder, fn, arg},
+                       json_tree_root(tree), err);
+    free(folder);
+    json_tree_free(tree);
+    store_policy_free(policy);
+    return rc;
+}
