@@ -26,14 +26,14 @@ export function span(seconds) {
 }
 
 /** @type {Record<string, string>} */
-const PERIODS = { "": "second", ms: "millisecond", s: "second", m: "minute", h: "hour", d: "day",
-  y: "year" };
+const PERIODS = { "": "second", ms: "millisecond", s: "second", m: "minute", min: "minute",
+  h: "hour", d: "day", y: "year" };
 /**
  * A period of a document in words: "6m" is "6 minutes".
  * @param {unknown} typed
  */
 export function period(typed) {
-  const [, number, unit] = /^(\d+)(ms|[smhdy]?)$/.exec(String(typed)) ?? [];
+  const [, number, unit] = /^(\d+)(ms|min|[smhdy]?)$/.exec(String(typed)) ?? [];
   return number ? some(Number(number), PERIODS[unit]) : String(typed);
 }
 

@@ -23,8 +23,11 @@ static const struct quantity {
      typed_short_size,
      typed_size,
      {{"GiB", GIB}, {"MiB", MIB}, {"KiB", KIB}, {"", 1}}},
-    {{"deadline", "wait", "commit_delay", "report", "idle_report", "age",
-      "length"},
+    {{"deadline", "age"}, /* never in m, which a new file may not have */
+     typed_short_duration_ms,
+     typed_duration_ms,
+     {{"d", DAY_MS}, {"h", HOUR_MS}, {"s", 1000}, {"ms", 1}}},
+    {{"wait", "commit_delay", "report", "idle_report", "length"},
      typed_short_duration_ms,
      typed_duration_ms,
      {{"d", DAY_MS}, {"h", HOUR_MS}, {"m", MINUTE_MS}, {"s", 1000}, {"ms", 1}}},
@@ -96,5 +99,36 @@ int policy_units_shorten(struct buf *document, struct err *err)
         buf_append(document, c.out.data, c.out.len);
     }
     buf_free(&c.out);
+    return rc;
+}
+
+static int validate_lifetimes(const struct json_node *n, struct err *err)
+{
+    if (n->kind == JSON_STRING && n->name != nullptr &&
+        names_have(STRINGS("deadline", "age"), n->name)) {
+        uint64_t ms;
+        const char *cause = typed_lifetime_ms(n->text, &ms);
+
+        return cause == nullptr || cause[0] == '\0'
+                   ? 0
+                   : err_set(err, ERR_BAD_INPUT, "%s: %s", n->name, cause);
+    }
+    for (n = n->first; n != nullptr; n = n->next) {
+        int rc = validate_lifetimes(n, err);
+
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
+int policy_units_validate_new(const struct buf *document, struct err *err)
+{
+    struct json_tree *tree = json_tree_of((const char *)document->data);
+    int rc =
+        tree != nullptr ? validate_lifetimes(json_tree_root(tree), err) : 0;
+
+    json_tree_free(tree);
     return rc;
 }

@@ -13,6 +13,7 @@
 #include "base/settings/spelling.h"
 #include "base/settings/typed.h"
 #include "base/text.h"
+#include "base/units.h"
 
 #define ROWS_MAX 256    /* of a table */
 #define KEY_ENDS " \t:" /* what other formats put after a key */
@@ -104,8 +105,10 @@ static int set_number(const struct config_row *row, void *config,
         cause = typed_size(value, &v);
         form = "a size, like 4096, 64KiB or 8MiB";
     } else if (row->type == CONFIG_DURATION) {
-        cause = typed_duration_ms(value, &v);
-        form = "a time, like 250ms, 30s, 10m, 24h or 7d";
+        /* What can last for years may well be given in months. */
+        cause = row->max > 366 * DAY_MS ? typed_lifetime_ms(value, &v)
+                                        : typed_duration_ms(value, &v);
+        form = "a time, like 250ms, 30s, 10min, 24h or 7d";
     } else {
         cause = text_u64(value, &v) ? NULL : "";
         form = "a whole number";

@@ -146,7 +146,7 @@ static const char *add_term(const struct amount *a, uint64_t *above,
     const char *cause;
 
     if (strcmp(a->unit, "M") == 0) {
-        return "M can mean minutes or months; write m, or give days";
+        return "M can mean minutes or months; write min, or give days";
     }
     if (is_one_of(a->unit, " mo mon month months ")) {
         return "months differ in length; give days";
@@ -180,6 +180,20 @@ const char *typed_duration_ms(const char *s, uint64_t *out)
     } while (cause == NULL && *s != '\0');
     *out = cause == NULL ? sum : *out;
     return cause;
+}
+
+const char *typed_lifetime_ms(const char *s, uint64_t *out)
+{
+    struct amount a;
+    uint64_t factor = 0;
+
+    for (const char *p = s; *p != '\0' && take_amount(&p, &a) == nullptr;) {
+        if (strcmp(a.unit, "m") == 0 && factor != duration_factor("h")) {
+            return "m can mean minutes or months; write min, or give days";
+        }
+        factor = duration_factor(a.unit);
+    }
+    return typed_duration_ms(s, out);
 }
 
 bool typed_short_size(const char *s, uint64_t *out)

@@ -21,6 +21,10 @@ const char *typed_size(const char *s, uint64_t *out);
  * they are never shorter than those of the calendar. */
 const char *typed_duration_ms(const char *s, uint64_t *out);
 
+/* The same for how long something is kept or lasts. There, "6m" may well mean
+ * months, so it takes m only behind hours. */
+const char *typed_lifetime_ms(const char *s, uint64_t *out);
+
 /* These take only the short forms: a whole number, alone or with one of the
  * units K, KiB, M, MiB, G, GiB, T and TiB, or ms, s, m, h and d. Stored
  * documents must keep to them, because agents of every release read those, and

@@ -531,7 +531,7 @@ static int set_level(const struct options *o, const char *level,
     int rc;
 
     if (o->keep != NULL &&
-        (cause = typed_duration_ms(o->keep, &keep)) != NULL) {
+        (cause = typed_lifetime_ms(o->keep, &keep)) != NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "--keep %s: expected a duration such as 365d%s%s",
                        o->keep, typed_colon(cause), cause);

@@ -69,11 +69,17 @@ static int take_time(const struct request *r, const char *name, uint64_t min_ms,
 {
     const char *text = admin_param(r, name);
 
-    if (text != NULL && (typed_duration_ms(text, out) != NULL ||
-                         *out < min_ms || *out > TIME_MAX_MS)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s: expected a time from %llus to 3650d, such as 7d",
-                       name, (unsigned long long)min_ms / 1000);
+    if (text == NULL) {
+        return 0;
+    }
+    const char *cause = typed_lifetime_ms(text, out);
+
+    if (cause != nullptr || *out < min_ms || *out > TIME_MAX_MS) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "%s: expected a time from %llus to 3650d, such as 7d%s%s", name,
+            (unsigned long long)min_ms / 1000, typed_colon(cause),
+            cause != nullptr ? cause : "");
     }
     return 0;
 }

@@ -568,7 +568,7 @@ static int read_end(const struct request *r, const char *field,
                        "%.4s-%.2s-%.2s or %ss",
                        field, text, text, text + 4, text + 6, text);
     }
-    cause = typed_duration_ms(text, &ms);
+    cause = typed_lifetime_ms(text, &ms);
     if (cause == NULL && ms <= LIFETIME_MAX_MS) {
         *end_ms = r->time_ms + ms;
         return 0;

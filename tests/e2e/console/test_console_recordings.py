@@ -146,7 +146,7 @@ def test_a_group_is_paged_and_asked_as_a_whole(page, store, make_car, axe):
     page.go("#/device-groups/buses")
     page.press("Edit policy")
     page.press("Add a keep rule")
-    page.fill(**{"keep-0-size": "1GiB", "keep-0-age": "6m"})
+    page.fill(**{"keep-0-size": "1GiB", "keep-0-age": "6min"})
     page.look("keep-rule", "[name=keep-0-size]")
     page.press("Review")
     page.sees("drops kept objects after 6 minutes")

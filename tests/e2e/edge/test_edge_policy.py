@@ -48,7 +48,7 @@ def test_sizes_and_times_are_stored_in_the_form_that_every_agent_reads(device, s
     shown = show(device)
     assert json.loads(shown[shown.index("{"):shown.rindex("}") + 1]) == {
         "max_bytes": "62500KiB", "flash_budget": "1536MiB", "rate": "1M", "data_budget": {"month": "1953125KiB"},
-        "classes": {"1": {"deadline": "90m"}}, "gather": [{"prefix": "1.5GiB", "size": "10000"}]}
+        "classes": {"1": {"deadline": "5400s"}}, "gather": [{"prefix": "1.5GiB", "size": "10000"}]}
     give(device, {"keep": [{"prefix": "cam/", "size": "4MiB", "length": "2.5s"}]})
     assert '"2500ms"' in show(device)
     assert b"rate: that unit can mean bits" in edge(store, device.name, given={"rate": "10Mb"}).stderr

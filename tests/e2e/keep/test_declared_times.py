@@ -50,7 +50,7 @@ def begin_s():
 @pytest.mark.parametrize("size", [10, 200000])
 def test_late_clips_are_found_by_their_names_after_a_kill(store, make_device, tmp_path, begin_s, size):
     (tmp_path / "in").mkdir()
-    d = declare(make_device("--watch", str(tmp_path / "in")), age="30m")
+    d = declare(make_device("--watch", str(tmp_path / "in")), age="30min")
     clips = {name_at(begin_s + n * 100): util.blob(size, str(n)) for n in range(3)}
     for name, body in clips.items():
         (tmp_path / name).write_bytes(body)

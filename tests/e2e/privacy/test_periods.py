@@ -39,14 +39,14 @@ def test_a_policy_repeats_its_periods(server, s3, bucket, tmp):
 
 def test_other_periods_are_repeated(make_server, tmp):
     ca = f"{tmp}/data/identity/ca.crt"
-    s = make_server("--upload-expiry", "6m", "--tls", "auto", data=f"{tmp}/data", tls_ca=ca)
+    s = make_server("--upload-expiry", "6min", "--tls", "auto", data=f"{tmp}/data", tls_ca=ca)
     eventually(lambda: 'unfinished_uploads="6 minutes"' in s.log())
-    assert "older than 6 minutes are deleted" in said(s, "audit", "level", "--keep", "6m").stderr
+    assert "older than 6 minutes are deleted" in said(s, "audit", "level", "--keep", "6min").stderr
     assert "keep        6 minutes" in said(s, "audit", "level").stdout
     said(s, "audit", "level", "--keep", "0")
     assert "keep        0d" in said(s, "audit", "level").stdout
     with open(f"{tmp}/policy", "w") as file:
-        file.write('{"classes": {"3": {"deadline": "6m"}}}')
+        file.write('{"classes": {"3": {"deadline": "6min"}}}')
     said(s, "mb", "s3://sensors")
     said(s, "edge", "group", "all", "--bucket", "sensors", "--recipient",
           "age13aqvttdk3ujkyjh9kg2w5an6dmy5mq5a84a4uxk3hfhnugfc9p0sy5p2wh")

@@ -3,13 +3,13 @@ import json
 
 import pytest
 
-from rig.server import Server
+from rig.server import Server, free_port, run_godwit
 from rig.util import eventually
 
 
 @pytest.fixture(scope="module")
 def server():
-    s = Server(flags=["--zone", "eu"])
+    s = Server(flags=["--zone", "eu", "--cluster", f"127.0.0.1:{free_port()}"])
     yield s
     s.close()
 
@@ -88,3 +88,19 @@ def test_a_residency_keeps_its_meaning_through_every_command(server, run, bucket
     check(run("policy", "apply", document=document))
     assert run("policy", "diff", document=document).stdout == "no difference\n"
     check(run("policy", "apply", document=json.loads(server.cli("policy", "show", bucket).stdout)))
+
+
+def test_no_other_lifetime_takes_a_bare_m(server, run, tmp_path):
+    server.cli("user", "add", "ann")
+    server.cli("mb", "cold")
+    access, secret = server.credentials
+    (tmp_path / "secret").write_text(secret)
+    server.cli("remote", "add", "far", "--url", server.endpoint, "--access-key", access, "--secret-file", str(tmp_path / "secret"))
+    refusals = [server.cli(*line.split(), check=False, text=True) for line in (
+        "audit level --keep 6m", "key add ann --expires 1y6m", "class add FAR --remote far --bucket cold --keep 6m")]
+    refusals.append(run("edge", "policy", "gate", "--set", document={"keep": [{"age": "6m"}]}))
+    refusals.append(run_godwit("server", "--data", str(tmp_path / "unused"), "--upload-expiry", "6m"))
+    for done in refusals:
+        assert done.returncode != 0 and "m can mean minutes or months; write min" in done.stderr, done
+    for lifetime in "6min", "1h30m":
+        server.cli("key", "add", "ann", "--expires", lifetime)

@@ -167,7 +167,7 @@ static void refusals_name_key_value_and_bound(void **state)
         {"timeout", "99ms", "timeout: \"99ms\" is below the minimum of 100ms"},
         {"timeout", "25h", "timeout: \"25h\" is above the maximum of 1d"},
         {"timeout", "soon",
-         "timeout: \"soon\" is not a time, like 250ms, 30s, 10m, 24h or 7d"},
+         "timeout: \"soon\" is not a time, like 250ms, 30s, 10min, 24h or 7d"},
         {"tls", "maybe", "tls: \"maybe\" is not true or false"},
     };
     struct fixture *f = *state;
