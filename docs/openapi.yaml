@@ -1712,6 +1712,7 @@ paths:
       parameters:
         - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would mean. godwit:AdminPolicy is enough for that, but then versions are listed and counted only for a caller who may list them", schema: {type: boolean}}
         - {name: after, in: query, description: "The next of the previous answer, to get only more of what it lists. Only with dry-run", schema: {type: string}}
+        - {name: copied, in: query, allowEmptyValue: true, description: "The body is a policy as another store has stored it, and keeps that meaning", schema: {type: boolean}}
         - {name: slice, in: query, description: "Look at so many versions, and at the rest of the last one's key. Any counts are then of these. Unless the answer's slice_next is empty, more follow. Only with dry-run", schema: {type: integer, minimum: 1}}
         - {name: slice-after, in: query, description: "The slice_next of the previous answer. Only with dry-run", schema: {type: string, maxLength: 1024}}
       requestBody:
@@ -1771,6 +1772,8 @@ paths:
                   replicas_may_remain: {type: array, items: {type: string}}
                   replicas_confirmed_at: {type: array, items: {type: string}}
                   replicas_passed_on_by: {type: array, items: {type: string}}
+                  copies_remain: {type: boolean, description: "With left=all, if the erasure has left data to copies: whether one is still stored"}
+                  copies: {type: array, description: "Up to 20 of them, as far as the caller may list them", items: {type: string}}
                   folder_remains: {type: boolean, description: "With left, of one key: the folder of that name has other objects"}
                   old_store: {type: string, description: "As in the receipt"}
                   report: {type: string, description: "With left: what is not erased, in lines of text"}

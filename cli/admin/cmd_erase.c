@@ -76,7 +76,7 @@ static const struct config_row table[] = {
     CLI_FLAG("wait", wait,
              "Remove the traces at once, even in a large store, and wait until "
              "every server has finished; fail if a hold or retention blocks "
-             "the erasure.\n"
+             "the erasure, or if a copy still has the data.\n"
              "start: wait until every server has finished."),
     CLI_FLAG("wait-for-devices", wait_for_devices,
              "Like --wait, with --subject or --device. Then wait until the "
@@ -422,19 +422,32 @@ static int ask_left(const struct options *o, uint64_t id, const char *what,
                    out, err);
 }
 
-/* The erasure stands whatever happens here. */
+/* Prints what the erasure has left. Returns an error if a copy still has its
+ * data, or if that is unknown. The erasure stands whatever happens here. */
+static int report_left(const struct options *o, uint64_t id, struct err *err)
+{
+    [[gnu::cleanup(answer_free)]] struct answer a = {};
+    int rc = ask_left(o, id, "all", o->subject != NULL || o->wait, &a, err);
+
+    if (rc != 0) {
+        return err_wrap(err, rc, "could not check what is not erased");
+    }
+    erase_copies_warn(a.root);
+    print_left(a.root, stderr);
+    if (erase_copies_remain(a.root)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the data remains in copies; erase those too");
+    }
+    return 0;
+}
+
 static void warn_of_left(const struct options *o, uint64_t id)
 {
-    struct answer a = {0};
-    struct err err = {{0}};
+    struct err err = {};
 
-    if (ask_left(o, id, "all", o->subject != NULL || o->wait, &a, &err) == 0) {
-        erase_copies_warn(answer_list(a.root, "erasures")->first);
-        print_left(a.root, stderr);
-    } else {
-        fprintf(stderr, "could not check what is not erased: %s\n", err.text);
+    if (report_left(o, id, &err) != 0) {
+        fprintf(stderr, "%s\n", err.text);
     }
-    answer_free(&a);
 }
 
 /* What a blocked erasure could erase is waited for all the same. */
@@ -531,10 +544,14 @@ static int carry_out(const struct options *o, const char *const *pairs,
         rc = order(o, pairs, &second, err);
     }
     /* The first request is the one that the devices have answered. */
-    if (rc == 0) {
-        warn_of_left(o, id);
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    if (o->wait || o->wait_for_devices) {
+        return report_left(o, id, err);
+    }
+    warn_of_left(o, id); /* the erasure may not have got that far yet */
+    return 0;
 }
 
 static int erase_selected(const struct options *o, const char *target,

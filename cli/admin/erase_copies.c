@@ -34,14 +34,20 @@ void erase_copies_print(const struct json_node *e)
     }
 }
 
-void erase_copies_warn(const struct json_node *e)
+bool erase_copies_remain(const struct json_node *answer)
 {
-    const struct copies c = of_erasure(e);
+    if (answer_at(answer, "copies_remain?") != nullptr) {
+        return answer_bool(answer, "copies_remain");
+    }
+    return of_erasure(answer_list(answer, "erasures")->first).kept > 0;
+}
 
-    if (c.kept > 0) {
-        fprintf(stderr,
-                "The " KEPT "; they may remain, so erase the copies too\n",
-                c.kept);
+void erase_copies_warn(const struct json_node *answer)
+{
+    const struct copies c = of_erasure(answer_list(answer, "erasures")->first);
+
+    if (erase_copies_remain(answer)) {
+        fprintf(stderr, "The " KEPT "\n", c.kept);
     }
     if (c.then_erased > 0) {
         fprintf(stderr, THEN_ERASED "\n", c.then_erased);

@@ -15,8 +15,11 @@ struct json_node;
 
 /* Continues the line of the erasure @e. */
 void erase_copies_print(const struct json_node *e);
-/* Writes to standard error what is left to do about the erasure @e. */
-void erase_copies_warn(const struct json_node *e);
+/* Both take the @answer about what one erasure has left. The first returns true
+ * if a copy may still have its data, and the second writes to standard error.
+ */
+bool erase_copies_remain(const struct json_node *answer);
+void erase_copies_warn(const struct json_node *answer);
 /* Prints the lines for a @receipt. */
 void erase_copies_print_receipt(const struct json_node *receipt);
 

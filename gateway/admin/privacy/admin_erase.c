@@ -14,6 +14,7 @@
 #include "crypto/jws.h"
 #include "crypto/prim.h"
 #include "crypto/sign.h"
+#include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/privacy/erase_dry_run.h"
 #include "gateway/admin/privacy/erase_report.h"
@@ -239,6 +240,40 @@ static int put_locked(struct request *r, const struct meta_erase *e,
     return rc;
 }
 
+/* Names the keys that still have data of what @e has erased. */
+static int put_copies(struct request *r, const struct meta_erase *e,
+                      struct err *err)
+{
+    constexpr size_t NAMED_MAX = 20; /* as many as a person reads */
+    enum audit_rule rule = r->rule;  /* that of the operation itself */
+    struct meta_shared shared = {};
+    struct meta_copy_name *copies;
+    size_t count;
+    bool is_known;
+    int rc = meta_erased_shared(r->store->meta, e->id, &shared, err);
+
+    if (rc != 0 || shared.count == shared.then_erased) {
+        return rc;
+    }
+    rc = meta_erased_copies(r->store->meta, e->id, NAMED_MAX, &is_known,
+                            &copies, &count, err);
+    if (rc != 0 || !is_known) {
+        return rc;
+    }
+    json_write_bool(r->json, "copies_remain", count > 0);
+    json_write_array(r->json, "copies");
+    for (size_t i = 0; i < count; i++) {
+        if (s3_may_list_key(r, copies[i].bucket, copies[i].key)) {
+            json_write_textf(r->json, nullptr, "s3://%s/%s", copies[i].bucket,
+                             copies[i].key);
+        }
+    }
+    json_write_end(r->json);
+    r->rule = rule;
+    meta_copy_names_free(copies, count);
+    return 0;
+}
+
 /* Writes what @e has not reached; for a subject or a device, as "left". The
  * devices come first: what one delivers meanwhile is then counted twice rather
  * than never. */
@@ -345,6 +380,9 @@ int admin_erasures(struct request *r, struct err *err)
     if (rc == 0 && id > 0 && left != NULL) {
         rc =
             put_left(r, list, strcmp(left, "devices") != 0, true, r->json, err);
+    }
+    if (rc == 0 && id > 0 && left != NULL && strcmp(left, "all") == 0) {
+        rc = put_copies(r, list, err);
     }
     if (rc == 0 && id > 0 && admin_boolean(r, "replicas") &&
         list->state == META_ERASE_DONE) {

@@ -119,6 +119,11 @@ void erase_report(const struct json_node *json, struct buf *lines)
             "same content. Find such lines with godwit readings --where "
             "key=NAME, and erase the objects TIME-ID.jsonl of their times\n");
     }
+    JSON_EACH (copy, json, "copies") {
+        buf_str(lines, "Not erased: a copy with the same data, ");
+        json_write_quoted(lines, json_text_or(copy, "", ""));
+        buf_char(lines, '\n');
+    }
     if (json_is_true(json, "folder_remains")) {
         buf_str(lines, "Not erased: " FOLDER "\n");
     }

@@ -410,6 +410,63 @@ int meta_erased_shared(struct meta *m, uint64_t id, struct meta_shared *out,
             U64(id), shared));
 }
 
+static void copy_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_copy_name *c = row;
+
+    READ_ROW(s, TO(c->bucket), TO(c->key));
+}
+
+static void copy_drop(void *row)
+{
+    struct meta_copy_name *c = row;
+
+    free(c->bucket);
+    free(c->key);
+}
+
+#define LEFT_FAMILIES                                          \
+    " FROM erasure o CROSS JOIN erased_copy c WHERE o.id = ?1" \
+    " AND c.request = iif(o.selector = 7, o.version, o.id)"
+
+int meta_erased_copies(struct meta *m, uint64_t id, size_t max, bool *is_known,
+                       struct meta_copy_name **out, size_t *count,
+                       struct err *err)
+{
+    uint64_t records;
+    int rc = meta_sum(m, false, err, &records,
+                      SQL("SELECT count(*)" LEFT_FAMILIES, U64(id)));
+
+    if (rc != 0) {
+        return rc;
+    }
+    *is_known = records > 0;
+    *out = nullptr;
+    *count = 0;
+    for (unsigned i = 0;
+         *is_known && i < meta_partitions(m) && *count < max && rc == 0; i++) {
+        struct query q = meta_query(
+            meta_partition(m, i), err,
+            SQL("WITH f AS (SELECT c.family" LEFT_FAMILIES "),"
+                " b AS (SELECT id FROM body WHERE id IN f"
+                " UNION SELECT body FROM twin WHERE family IN f)"
+                " SELECT DISTINCT bucket.name, v.key FROM"
+                " (SELECT bucket, key FROM version WHERE body IN b"
+                " UNION ALL SELECT bucket, key FROM history WHERE body IN b) v"
+                " CROSS JOIN bucket ON bucket.id = v.bucket"
+                " LIMIT iif(EXISTS (SELECT 1 FROM b), ?2, 0)",
+                U64(id), U64(max - *count)));
+
+        rc = QUERY_MORE_ROWS(q, copy_row, copy_drop, out, count);
+    }
+    return rc;
+}
+
+void meta_copy_names_free(struct meta_copy_name *list, size_t count)
+{
+    ROWS_FREE(list, count, copy_drop);
+}
+
 /* ---- who is clean ---- */
 
 static void clean_row(sqlite3_stmt *s, void *row)

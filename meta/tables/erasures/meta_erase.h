@@ -151,6 +151,19 @@ struct meta_shared {
 int meta_erased_shared(struct meta *m, uint64_t id, struct meta_shared *out,
                        struct err *err);
 
+struct meta_copy_name {
+    char *bucket, *key;
+};
+/* Lists up to @max keys with a version that still has data which a request has
+ * left to a copy. *@is_known is false if the catalogue has no record of that
+ * data. This reads all versions of the store, so ask only if there were copies.
+ */
+[[nodiscard]] int meta_erased_copies(struct meta *m, uint64_t id, size_t max,
+                                     bool *is_known,
+                                     struct meta_copy_name **out, size_t *count,
+                                     struct err *err);
+void meta_copy_names_free(struct meta_copy_name *list, size_t count);
+
 struct meta_erase_clean {
     uint32_t server;
     unsigned partition;

@@ -261,7 +261,9 @@ def test_a_key_that_a_copy_has_is_not_said_to_be_destroyed(
             blob(9000, 1)
         assert "a copy of an object still uses" in erase(
             store, f"s3://{bucket}/{key}", "--dry-run").stdout
-        done = erase(store, f"s3://{bucket}/{key}", "--wait")
+        done = erase(store, f"s3://{bucket}/{key}", "--wait", check=False)
+        assert done.returncode == 1 - keys, done
+        assert (f'a copy with the same data, "s3://{bucket}/b"' in done.stderr) == (keys == 0)
         number = number_of(done)
         listed, = (line for line in erase(store, "ls").stdout.splitlines()
                    if f"s3://{bucket}/{key} " in line)
@@ -289,7 +291,8 @@ def test_data_is_not_said_to_be_kept_for_a_copy_that_went_too(
     s3.put_object(Bucket=bucket, Key="go/other", Body=blob(9000, 2))
     for key in ["go/b", "stay"] if stays else ["go/b"]:
         s3.copy_object(Bucket=bucket, Key=key, CopySource=f"{bucket}/go/a")
-    done = erase(store, f"s3://{bucket}/go/", "--recursive", "--wait")
+    done = erase(store, f"s3://{bucket}/go/", "--recursive", "--wait", check=False)
+    assert done.returncode == stays, done
     number = number_of(done)
     path = tmp_path / "receipt"
     path.write_text(receipt(store, number))
@@ -305,7 +308,7 @@ def test_equal_content_does_not_pass_for_the_erased_copy(store, s3, bucket, tmp_
     for key in "go/a", "go/again":
         s3.put_object(Bucket=bucket, Key=key, Body=blob(9000, 1))
     s3.copy_object(Bucket=bucket, Key="stay", CopySource=f"{bucket}/go/a")
-    done = erase(store, f"s3://{bucket}/go/", "--recursive", "--wait")
+    done = erase(store, f"s3://{bucket}/go/", "--recursive", "--wait", check=False)
     number = number_of(done)
     path = tmp_path / "receipt"
     path.write_text(receipt(store, number))
@@ -314,6 +317,18 @@ def test_equal_content_does_not_pass_for_the_erased_copy(store, s3, bucket, tmp_
     for told in (done.stderr, erase(store, "show", str(number)).stdout,
                  run_godwit("receipt", "verify", str(path)).stdout):
         assert "kept, because" in told and "erased too" not in told, told
+
+
+@pytest.mark.skipif(PARTITIONS is not None, reason="a copy to another partition has bytes of its own")
+def test_the_old_name_of_a_moved_object_is_named(store, s3, bucket):
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    s3.put_object(Bucket=bucket, Key="old", Body=blob(9000, 1))
+    s3.copy_object(Bucket=bucket, Key="new", CopySource=f"{bucket}/old")
+    s3.delete_object(Bucket=bucket, Key="old")
+    done = erase(store, f"s3://{bucket}/new", "--wait", check=False)
+    assert done.returncode == 1 and f'"s3://{bucket}/old"' in done.stderr, done
+    erase(store, f"s3://{bucket}/old", "--wait")
+    assert json.loads(erase(store, "show", str(number_of(done)), "--json").stdout)["copies_remain"] is False
 
 
 def test_a_receipt_says_what_was_erased_and_cannot_be_changed(

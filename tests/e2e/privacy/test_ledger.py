@@ -133,7 +133,7 @@ def test_an_erasure_follows_bytes_that_were_stored_anew(ends, tmp_path, side):
     move("two copies", "ann/first", encrypted)
     copy("ann/first", "ann/second", {})
     assert "origins" not in str(s.head("ann/often"))
-    s.erase(url(s, "ann/"), "--recursive")
+    s.erase(url(s, "ann/"), "--recursive", may_leave_copies=True)
     s.s3.delete_object(**s.bucket, Key="copied")
     restore(s.server, tmp_path / "backup")
     assert s.keys() == ["copied", "lives on"]

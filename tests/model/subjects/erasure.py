@@ -71,7 +71,7 @@ def erase_by_rule(w, person):
 
 @step("mv", weight=5, key=KEYS, encryption=("off", "on", "on"))
 def move_to_archive(w, key, encryption):
-    """With versions, the manual asks for the erasure of both names."""
+    """With versions, the old name would keep the data."""
     version = pick(w, key, "newest")
     need(version.id is None and not is_out_of_reach(w, version))
     verb = "set" if succeeded(w.store.get(ARCHIVE)) else "add"

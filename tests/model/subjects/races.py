@@ -112,7 +112,7 @@ def repeat_beside(w, command, request):
 
     has_ended = threading.Event()
     order, requests = (call.result for call in together(run_command, repeat))
-    if not order.result.ok:
+    if not order.result.ok and "the data remains in copies" not in order.result.said:
         raise Fault(Rule.CALM, f"godwit {command.split()[0]} is refused beside requests", order.result.said)
     return order, requests
 

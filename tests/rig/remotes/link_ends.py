@@ -106,9 +106,10 @@ class End:
     def keys(self, kind="Versions"):
         return [row["Key"] for row in self.rows(kind)]
 
-    def erase(self, *what):
+    def erase(self, *what, may_leave_copies=False):
         """Returns a function that gets a field of the receipt."""
-        self.cli("erase", *what, "--wait")
+        done = self.server.cli("erase", *what, "--wait", check=False, text=True)
+        assert done.returncode == 0 or may_leave_copies and "the data remains in copies" in done.stderr, done
         return self.receipt(max(erasure["id"] for erasure in self.erasures()))
 
     def erasures(self):
