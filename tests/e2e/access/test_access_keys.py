@@ -284,7 +284,7 @@ def test_groups_may_differ_by_case_and_user_list_keeps_its_columns(store):
     ("keys", {"name": "root", "expires": "2001-01-01T00:00:00Z"}, "must be in the future"),
     ("keys", {"name": "root", "key_policy": "{}"}, "policy: "),
     ("keys", {"name": "root", "expires": "1d", "policy": document(allow("s3:*"))},
-     "use key_policy"),
+     "policy: this member is not known"),
     ("keys", {"name": "nobody"}, "nobody: there is no such user"),
     ("keys", {"rotate": "GWNONE"}, "GWNONE: there is no such access key"),
     ("users", {"name": "u", "account": "none"}, "there is no account"),

@@ -159,8 +159,9 @@ def test_people_manage_only_their_own_keys(store, root, sign_in):
         for reply in post(kim, rotate=other), kim.request(
                 "DELETE", "/-/keys", query={**OWN, "access_key": other}):
             assert reply.status == 404 and b"you have no such" in reply.body
-    assert json.loads(kim.request("GET", "/-/keys", query={
-        **OWN, "user": "root", "all": ""}).body) == {"keys": []}
+    for others in {"user": "root"}, {"all": ""}:
+        assert b"cannot be combined with own" in kim.request("GET", "/-/keys", query=OWN | others).body
+    assert kim.request("GET", "/-/keys", query={"own": "false", "all": ""}).code == DENIED
     assert post(kim, name="root").status == 400
     assert post(kim, query={}, name="root").code == DENIED
     assert kim.request("GET", "/-/users", query=OWN).code == DENIED

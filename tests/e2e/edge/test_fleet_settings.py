@@ -131,7 +131,7 @@ def test_terms_are_merged_or_say_what_they_end(store):
     edge(store, "enroll new --group doors")
     assert settings(store, "old") == {**before, "write_only": True} == {**settings(store, "new"), "prefix": "p/old/"}
     for verb, name in ("group", "doors"), ("enroll", "old"):
-        for patch, said in (({"read": True}, "write_only"), ({"names": True}, "seal"), ({"x": 1}, "unknown"),
+        for patch, said in (({"read": True}, "write_only"), ({"names": True}, "seal"), ({"x": None}, "merge.x: this member is not known"),
                             ({"recipients": ["AGE-SECRET-KEY-1" + "Q" * 58]}, "no server may see")):
             assert said in edge(store, f"{verb} {name} --merge", patch, ok=False)
         assert "absent" in edge(store, f"{verb} absent --merge", {}, ok=False)

@@ -173,8 +173,8 @@ def test_holdings_and_triggers_are_shown_and_outlast_their_rule(api, keeper):
 def test_bad_input_is_named(api, keeper):
     drone = keeper("drone")
     for members, words in [({"group": "g"}, "device: give exactly one"), ({"until_ms": 1000}, "until_ms: must be after"),
-                           ({"since_ms": -1}, "since_ms: must be a whole"), ({"until_ms": 1 << 60}, "until_ms: must be"),
-                           ({"urgent": "yes"}, "urgent: "), ({"sinse": 1}, "sinse"), ({"prefix": "x" * 129}, "prefix: must"),
+                           ({"since_ms": -1}, "since_ms: must be an integer"), ({"until_ms": 1 << 60}, "until_ms: must be"),
+                           ({"urgent": "yes"}, "urgent: "), ({"sinse": 1}, "sinse"), ({"prefix": "x" * 129}, "prefix: is longer"),
                            ({"prefix": "drone/cam/"}, "prefix: no keep rule")]:
         assert words in api.fetch(400, device="drone", **members)
     assert "nobody" in api.fetch(404, group="nobody")

@@ -169,7 +169,7 @@ def test_it_needs_its_own_right_which_no_tenant_can_have(store, tmp_path):
 
 @pytest.mark.parametrize("flag, value, says", [
     ("--status", "4x", "status: must be"), ("--status", "404,", "status: must be"),
-    ("--user", "", "--user: is empty"), ("--user", "u" * 256, "user: may have"),
+    ("--user", "", "--user: is empty"), ("--user", "u" * 256, "user: is longer than 255 bytes"),
     ("--bucket", "photos/cats", "--bucket: takes no key")])
 def test_a_bad_filter_is_refused(store, flag, value, says):
     done = store.cli("trace", flag, value, check=False)
