@@ -6,11 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_merge.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "fleet/ended.h"
 #include "fleet/policy_units.h"
 #include "gateway/admin/admin.h"
@@ -162,13 +164,50 @@ static int set_for_target(struct request *r, const struct device_change *change,
                          : set_for_all(r, change, err);
 }
 
+/* A null leaves no trace in the merged policy, so its name is tried on the
+ * parser by itself. @path has the @depth objects that are open around @object.
+ */
+static int validate_removals(const struct json_node *object, struct buf *path,
+                             size_t depth, struct err *err)
+{
+    const size_t len = path->len;
+
+    CHECK(depth <= JSON_TREE_DEPTH_MAX); /* that bounds the recursion */
+    for (const struct json_node *m = object->first; m != nullptr; m = m->next) {
+        struct err why = {};
+
+        path->len = len;
+        buf_char(path, '{');
+        json_write_quoted(path, m->name);
+        buf_char(path, ':');
+        if (m->kind == JSON_OBJECT &&
+            validate_removals(m, path, depth + 1, err) != 0) {
+            return ERR_BAD_INPUT;
+        }
+        if (m->kind != JSON_NULL) {
+            continue;
+        }
+        buf_str(path, "null");
+        for (size_t i = 0; i <= depth; i++) {
+            buf_char(path, '}');
+        }
+        if (device_policy_check((char *)path->data, path->len, &why) != 0 &&
+            text_ends(why.text, ": not known")) {
+            return err_set(err, ERR_BAD_INPUT, "%s", why.text);
+        }
+    }
+    return 0;
+}
+
 static int check_patch(const struct json_node *body, struct err *err)
 {
     if (body->count != 1 || body->first->kind != JSON_OBJECT) {
         return err_set(err, ERR_BAD_INPUT,
                        "merge: must be an object, and the only member");
     }
-    return 0;
+    [[gnu::cleanup(buf_free)]] struct buf path = {};
+
+    return validate_removals(body->first, &path, 0, err);
 }
 
 static void warn_of_device(const struct meta_device *d, struct buf *lines)
@@ -228,8 +267,8 @@ static int validate_for(const struct meta_device *d,
 static int validate_prefixes(struct request *r, const struct json_node *given,
                              struct err *err)
 {
-    const char *name = request_param(r, "name");
-    const char *group = request_param(r, "group");
+    const char *name = admin_param(r, "name");
+    const char *group = admin_param(r, "group");
     const struct meta_device *d;
     int rc = pattern_warnings_validate(given, nullptr, err);
 

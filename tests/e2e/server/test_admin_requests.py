@@ -204,6 +204,11 @@ def test_the_parameters_of_the_last_release_are_taken(root):
     refused(ask(root, "POST", "site?report=true", {}), "url: is missing")
 
 
+@pytest.mark.parametrize("patch, name", [({"kepe": None}, "kepe"), ({"keep": None, "redact": {"dorp": None}}, "dorp")])
+def test_a_patch_cannot_remove_a_field_that_does_not_exist(root, patch, name):
+    refused(ask(root, "POST", "devices/policy?all=true", {"merge": patch}), name + ": not known")
+
+
 def test_no_part_of_a_declared_user_is_ignored(root):
     refused(ask(root, "POST", "apply?user=declared", {"policy": json.loads(allowing("s3:GetObject"))}), "policy: must be a string")
     key = {"access_key": "DECLARED", "secret_key": "declared-secret", "expires": "1d"}
