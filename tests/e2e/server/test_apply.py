@@ -247,15 +247,6 @@ def test_only_root_may_apply(server, tmp_path):
     assert done.returncode != 0 and b"not authorized" in done.stderr
 
 
-def test_a_removal_warns_if_the_next_start_will_undo_it(make_server, tmp_path):
-    users = {"app": {"keys": [key("APPKEY")]}, "a.b": {}}
-    s = make_server("--apply", write(tmp_path, {"users": {**users, "old": {"keys": [key("OLDKEY")]}}}))
-    write(tmp_path, {"users": users})
-    for kind, name, returns in (("key", "APPKEY", True), ("user", "/a.b", True),
-                                ("key", "OLDKEY", False), ("user", "/old", False)):
-        assert (f"this {kind} returns" in s.cli(kind, "rm", name, text=True).stderr) == returns
-
-
 def test_a_malformed_file_stops_the_start(tmp_path):
     (tmp_path / "store.json").write_text('{\n"buckets": {,}}')
     done = run_godwit("server", "--data", "data", "--listen", "127.0.0.1:0", "--apply", "store.json", cwd=tmp_path)

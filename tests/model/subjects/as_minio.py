@@ -19,7 +19,8 @@ def launch(server, more=""):
     words = [*(f"--{name}={value}" for name, value in options.items()), *shlex.split(more)]
     volumes = " ".join(map(os.path.dirname, server.drives))
     server.spawn(f"./minio server {volumes} --address 127.0.0.1:{server.port}", **server.env, HOME=os.getcwd(),
-                 MINIO_ROOT_USER=server.keys[0], MINIO_ROOT_PASSWORD=server.keys[1], GODWIT_OPTIONS=" ".join(words))
+                 MINIO_ROOT_USER=server.keys[0], MINIO_ROOT_PASSWORD=server.keys[1], GODWIT_OPTIONS=" ".join(words),
+                 MINIO_PROMETHEUS_AUTH_TYPE="public")
 
 
 @prepare
