@@ -194,7 +194,8 @@ static bool is_among(uint32_t id, const struct account_mount *mounts,
                      size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (mounts[i].id == id || mounts[i].former_id == id) {
+        if (mounts[i].id == id || mounts[i].former_id == id ||
+            mounts[i].narrow_id == id) {
             return true;
         }
     }

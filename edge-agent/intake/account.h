@@ -71,6 +71,8 @@ struct account_volume {
 struct account_mount {
     uint32_t id, former_id; /* the one that release 0.7.0 gave it */
     uint64_t files;
+    uint32_t
+        narrow_id; /* the one that it had while less of it was watched, or 0 */
 };
 
 /* What the file holds. */

@@ -101,7 +101,8 @@ bool watch_count_waiting(struct watch *w)
             if (v->root == root) {
                 mounts[own++] = (struct account_mount){
                     v->fs.id, v->fs.fsid_id,
-                    v->unlisted + watch_queue_waiting(&w->queue, v->fs.id)};
+                    v->unlisted + watch_queue_waiting(&w->queue, v->fs.id),
+                    v->narrow_id};
             }
         }
         has_left |= account_set_volumes(w->accounts[root], mounts, own);

@@ -213,6 +213,13 @@ static void on_found(void *arg, const struct watch_volume *volume, char *name,
     if (f.state == WATCHED_NEW) {
         note_waiting(&f);
     }
+    /* No list has such a file, which is in sight although its subfolders have
+     * gone out of it. */
+    if (f.state == WATCHED_NEW && f.is_latest && !w->has_scanned &&
+        volume->wide_id != 0 &&
+        volume->wide_id == w->accounts[f.root]->now.volume) {
+        account_found_file(w->accounts[f.root], volume->wide_id);
+    }
     if (f.state != WATCHED_NONE) {
         enqueue(&f, event);
     } else if (is_listed) { /* It has gone back to the stored version. */

@@ -98,7 +98,8 @@ const struct watch_volume *watch_tree_volume(const struct watch_tree *t,
                                              uint32_t id)
 {
     for (size_t i = 0; i < t->volume_count; i++) {
-        if (t->volumes[i].fs.id == id || t->volumes[i].fs.fsid_id == id) {
+        if (t->volumes[i].fs.id == id || t->volumes[i].fs.fsid_id == id ||
+            (id != 0 && t->volumes[i].narrow_id == id)) {
             return &t->volumes[i];
         }
     }
@@ -121,11 +122,11 @@ void watch_tree_count_unlisted(struct watch_tree *t, uint32_t id)
 }
 
 /* Files that a change of options puts out of sight are absent, and not lost. */
-static bool identify(const struct watch_tree *t, unsigned root,
+static bool identify(const struct watch_tree *t, unsigned root, bool below,
                      const char *path, int fd, struct file_volume *out)
 {
     const char *dir = t->roots[root].dir;
-    uint32_t seed = crc32c(crc32c(0, dir, strlen(dir) + 1), "/", t->below);
+    uint32_t seed = crc32c(crc32c(0, dir, strlen(dir) + 1), "/", below);
 
     return file_volume_identify(fd, crc32c(seed, path, strlen(path)), out);
 }
@@ -138,8 +139,9 @@ bool watch_tree_is_mounted(const struct watch_tree *t, uint32_t id)
                  ? watch_file_folder(t->roots[v->root].dir, v->path, &last)
                  : -1;
     struct file_volume now;
-    bool is_same =
-        fd >= 0 && identify(t, v->root, v->path, fd, &now) && now.id == id;
+    bool is_same = fd >= 0 &&
+                   identify(t, v->root, t->below, v->path, fd, &now) &&
+                   now.id == id;
 
     if (fd >= 0) {
         close(fd);
@@ -153,13 +155,17 @@ static bool enter_volume(struct watch_tree *t, unsigned root, int fd,
 {
     struct watch_volume v = {
         .root = root, .device = st->st_dev, .mount = file_mount_id_of(fd)};
+    struct file_volume other;
 
     if (t->path[0] != '\0' && v.device == t->volumes[t->volume].device &&
         v.mount == t->volumes[t->volume].mount) {
         return true;
     }
-    if (!identify(t, root, t->path, fd, &v.fs)) {
+    if (!identify(t, root, t->below, t->path, fd, &v.fs)) {
         return false;
+    }
+    if (t->path[0] == '\0' && identify(t, root, !t->below, "", fd, &other)) {
+        *(t->below ? &v.narrow_id : &v.wide_id) = other.id;
     }
     for (t->volume = 0; t->volume < t->volume_count; t->volume++) {
         if (t->volumes[t->volume].fs.id == v.fs.id &&

@@ -47,6 +47,10 @@ enum watch_event {
 
 struct watch_volume {
     struct file_volume fs;
+    /* A folder's own volume has one id with subfolders, and another without. Of
+     * these two, only the one that it lacks now is set; otherwise both are 0.
+     */
+    uint32_t narrow_id, wide_id;
     unsigned root;
     char *path; /* below the root, with a slash at its end; or "" */
     dev_t device;
@@ -89,7 +93,8 @@ void watch_tree_debt(const struct watch_tree *t, struct unspooled_debt *debt);
 /* Returns the volumes that the last scan has met, each folder's own first. */
 const struct watch_volume *watch_tree_volumes(const struct watch_tree *t,
                                               size_t *count);
-/* Returns the one that has this id, or had it under release 0.7.0; or NULL. */
+/* Returns the one that has this id, or had it under release 0.7.0 or without
+ * subfolders; or NULL. */
 const struct watch_volume *watch_tree_volume(const struct watch_tree *t,
                                              uint32_t id);
 /* Returns true if the last scan has read all of the volume. */

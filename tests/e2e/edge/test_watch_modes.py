@@ -96,3 +96,14 @@ def test_subfolders_that_come_into_view_may_be_an_archive(agent, tmp_path):
     assert not agent.question()
     agent.restart(f"--watch={queue}", "--watch-subfolders")
     assert str(queue) in agent.question()
+
+
+@pytest.mark.parametrize("before, after", [((), ("--watch-subfolders",)), (("--watch-subfolders",), ())])
+def test_a_waiting_snapshot_is_not_absent_after_a_change_of_view(agent, tmp_path, before, after):
+    flags = f"--watch={tmp_path}/queue", "--watch-latest=latest.jpg", "--max-bytes=4MiB"
+    agent.restart(*flags, *before)
+    record(tmp_path / "queue/latest.jpg", 5 << 20)
+    eventually(lambda: agent.status()["sources"][0]["waiting"] == 1)
+    agent.restart(*flags, *after)
+    account, = agent.status()["sources"]
+    assert (account["waiting"], account["absent"]) == (1, 0)
