@@ -122,7 +122,7 @@ def test_a_long_list_comes_whole(store):
     raw = store.raw()
     for i in range(1010):
         reply = raw.request("POST", "-", "devices", body=json.dumps(
-            {"name": f"many{i:04}", "bucket": "sensors",
+            {"name": f"many{i:04}", "bucket": "sensors", "prefix": f"many{i:04}/",
              "recipients": [AGE]}).encode())
         assert reply.status == 200
     rows = [line for line in edge(store, "ls")[1].splitlines()

@@ -190,7 +190,7 @@ def test_changes_at_the_same_time_undo_none_of_each_other(store):
         if name in own:
             post(store, "/policy", {"zstd": True}, name=name)
         elif name in readers:
-            post(store, "", {"name": name, "bucket": "sensors", "read": True,
+            post(store, "", {"name": name, "bucket": "sensors", "prefix": f"busy/{name}/", "read": True,
                              "recipients": [AGE]})
         elif name in removed:
             assert store.raw().request("DELETE", path="/-/devices",

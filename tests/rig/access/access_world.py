@@ -370,7 +370,8 @@ class World:
         self.buckets.append(bucket)
 
     def add_device(self, name):
-        bucket, read = self.bucket(), self.chance(0.5)
+        taken = [device.identity["settings"]["bucket"] for who, device in self.devices.items() if not who.removed]
+        bucket, read = self.pick([b for b in self.buckets if b.name not in taken]), self.chance(0.5)
         device = Device(self.server, name, bucket.name, "--prefix", "dev/", *["--read"] * read)
         device.connection = device._connection = device.connect()
         who = m.Entity("device", name,

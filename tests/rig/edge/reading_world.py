@@ -129,9 +129,14 @@ class World:
         if renewed is not None:  # the backup does not know its key
             renewed.enrol_again(blank=False)
 
+    def set_versioning(self, status):
+        self.store.client().put_bucket_versioning(Bucket="sensors", VersioningConfiguration={"Status": status})
+
     def run(self, rounds):
         for number in range(2):
+            self.set_versioning("Enabled")  # Only then may two devices get one prefix.
             self.devices.append(Card(self, number))
+            self.set_versioning("Suspended")
             give(self.devices[-1], self.policy)
             self.read(self.devices[-1], MOMENTS[0])
         for _ in range(rounds):

@@ -159,13 +159,13 @@ static void waiting_files_follow_their_volume(void **state)
     start(SOURCE_WATCH);
     for (uint32_t card = 1; card <= cards; card++) {
         assert_false(account_set_volumes(
-            account, &(struct account_mount){card, card, 10}, 1));
+            account, &(struct account_mount){card, card, 10, 0}, 1));
         assert_true(account_set_volumes(account, NULL, 0));
         assert_int_equal(account_absent(account), 10 * card);
     }
     restart(ACCOUNT_CUT);
     (void)account_set_volumes(account,
-                              &(struct account_mount){77, cards - 1, 10}, 1);
+                              &(struct account_mount){77, cards - 1, 10, 0}, 1);
     account_found_file(account, cards);
     assert_int_equal(account->now.waiting, 10);
     assert_int_equal(account_absent(account), 10 * (cards - 1) - 1);
@@ -175,7 +175,7 @@ static void waiting_files_follow_their_volume(void **state)
 
 static void a_card_below_the_folder_takes_only_its_own_files(void **state)
 {
-    const struct account_mount mounts[] = {{1, 1, 5}, {2, 2, 0}, {3, 3, 7}};
+    const struct account_mount mounts[] = {{1, 1, 5, 0}, {2, 2, 0, 0}, {3, 3, 7, 0}};
 
     (void)state;
     start(SOURCE_WATCH);
