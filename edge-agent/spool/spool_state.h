@@ -178,8 +178,6 @@ struct spool {
 /* spool.c */
 /* Returns the number of held objects, without references. */
 size_t spool_record_count(const struct spool *s);
-/* Counts a failure, so that other slots are preferred. */
-void spool_distrust(struct spool *s, uint32_t slot);
 /* Writes the round if @need more bytes do not fit into it. */
 int spool_round_room(struct spool *s, size_t need, struct err *err);
 /* Completes the record whose body is at the round's end; returns its place. */
@@ -191,6 +189,13 @@ void spool_footer_add(struct spool *s, const struct index_entry *e);
 /* Closes the active segment, if there is one, and forgets its unwritten round.
  */
 void spool_leave_segment(struct spool *s);
+
+/* spool_segment.c */
+/* Begins a segment that has room for a record of @need bytes. */
+[[nodiscard]] int spool_open_segment(struct spool *s, size_t need,
+                                     uint8_t class_id, struct err *err);
+/* Counts a failure, so that other slots are preferred. */
+void spool_distrust(struct spool *s, uint32_t slot);
 /* Fills a file with zeros from @from on, and makes its name and size durable.
  */
 int spool_zero(struct spool *s, int file, uint64_t from, uint64_t to,
