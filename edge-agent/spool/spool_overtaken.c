@@ -367,6 +367,18 @@ static enum need need_of(struct spool *s, uint64_t id)
     return unsaved ? NEED_CURSOR : need;
 }
 
+/* A store that cannot recognize a repeat should not get the older version again
+ * at all. If the disk fails, a start repeats both in their order. */
+static void save_if_repeated(struct spool *s, uint64_t id)
+{
+    const struct index_entry *e = spool_index_get(s->index, id);
+
+    if (s->options.stores_repeats && e != nullptr && is_plain(e) &&
+        has_left(s, e->hash) && !was_first(s, e)) {
+        (void)spool_save(s, nullptr);
+    }
+}
+
 bool spool_must_wait(struct spool *s, uint64_t id)
 {
     return need_of(s, id) != NEED_NOTHING;
@@ -378,8 +390,10 @@ bool spool_note_sending(struct spool *s, const uint64_t *ids, size_t count,
     [[gnu::cleanup(buf_free)]] struct buf notes = {0};
 
     for (size_t i = 0; i < count; i++) {
-        enum need need = need_of(s, ids[i]);
+        enum need need;
 
+        save_if_repeated(s, ids[i]);
+        need = need_of(s, ids[i]);
         if (need == NEED_CURSOR && spool_save(s, nullptr) == 0) {
             need = need_of(s, ids[i]);
         }

@@ -39,6 +39,7 @@ static struct history {
     uint64_t received[STEPS * 4];
     size_t received_count;
     unsigned sheds;
+    bool may_repeat; /* the cursor has failed, so a start may go back */
 } h;
 
 #define EXPECT(condition)                                          \
@@ -105,6 +106,9 @@ static void break_a_file(void)
     bool whole = below(2) == 0;
 
     h.bad_file = files[below(6)];
+    /* Without any cursor, a cluster can get an object that was given up. */
+    whole &= h.bad_file != FILES - 1 || h.options.stores_repeats;
+    h.may_repeat |= h.bad_file == FILES - 1;
     h.bad_from = whole ? 0 : below(3) * SPOOL_BLOCK;
     h.bad_to = whole ? FILE_SIZE : h.bad_from + SPOOL_BLOCK;
     h.bad_readings = 0;
@@ -177,6 +181,8 @@ static void receive(unsigned key, uint64_t id)
         EXPECT(id > h.stored[key]);
         h.received[h.received_count++] = id;
     }
+    h.may_repeat |= h.sim->read_only;
+    EXPECT(id >= h.stored[key] || h.may_repeat);
     h.stored[key] = id;
     h.newest[key] = larger_u64(h.newest[key], id);
 }
@@ -258,9 +264,10 @@ static void play(uint64_t seed, bool stores_repeats)
     h.sim->read_only = false;
     start();
     send_some(100);
-    /* A start may repeat deliveries to such a store, but it must end well. */
+    /* Repeats must end with the newest version, unless that is set aside. */
     for (unsigned key = 0; key < KEYS; key++) {
-        EXPECT(h.stored[key] >= h.newest[key]);
+        EXPECT(h.stored[key] >= h.newest[key] ||
+               spool_index_get(spool_held(h.spool), h.newest[key]) != nullptr);
     }
     spool_close(h.spool);
     sim_free(h.sim);

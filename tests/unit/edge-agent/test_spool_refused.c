@@ -393,6 +393,17 @@ static void without_room_for_its_list_the_cursor_waits(void **state)
     world_free(w);
 }
 
+static void no_version_comes_back_once_the_next_is_sent(void **)
+{
+    struct world *w = put_versions(world_of_s3(1));
+
+    spool_drop(w->spool, 1, SPOOL_DELIVERED);
+    assert_true(spool_note_sending(w->spool, &(uint64_t){2}, 1, true));
+    reopen(w);
+    assert_true(!holds(w, 1) && holds(w, 2));
+    world_free(w);
+}
+
 static void no_version_comes_back_after_a_file_that_bypasses_the_spool(
     void **state)
 {
@@ -417,6 +428,7 @@ int main(void)
         cmocka_unit_test(an_unfinished_save_costs_no_earlier_list),
         cmocka_unit_test(
             no_version_comes_back_after_a_file_that_bypasses_the_spool),
+        cmocka_unit_test(no_version_comes_back_once_the_next_is_sent),
         cmocka_unit_test(one_damaged_block_brings_no_version_back),
         cmocka_unit_test(both_damaged_copies_bring_no_version_back),
         cmocka_unit_test(a_lost_cursor_strands_nothing_in_a_plain_queue),
