@@ -3,10 +3,14 @@ import pytest
 
 
 def test_repeated_names_add_up(server):
+    def attached():
+        shown = server.cli("user", "show", "/ann", text=True).stdout
+        return [name in shown for name in ("readwrite", "diagnostics", "readonly")]
+
     server.cli("user", "add", "ann", "--attach", "readwrite", "--attach", "diagnostics,readonly", "--account", "root")
+    assert attached() == [True, True, True]
     server.cli("user", "policy", "/ann", "--detach", "readwrite", "--detach", "diagnostics")
-    shown = server.cli("user", "show", "/ann", text=True).stdout
-    assert "readonly" in shown and "readwrite" not in shown and "diagnostics" not in shown
+    assert attached() == [False, False, True]
 
 
 @pytest.mark.parametrize("line, reason", [
