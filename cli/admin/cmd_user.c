@@ -529,7 +529,7 @@ const struct cli_command cli_account = {
     "create tenants, which own buckets",
     "An account owns buckets and can have users of its own. A tenant's policy "
     "only restricts the tenant and its users, whereas a colleague's policy can "
-    "grant access to the whole store.",
+    "grant access to the buckets of others, but to a tenant's only by name.",
     account_table,
     CLI_ACT(act_account, struct options, 1, 3),
     KEY_NAMES,

@@ -41,7 +41,8 @@ static const struct config_row table[] = {
              "add, set: encrypt them with this key (see godwit kms)."),
     CLI_TEXT("public-read", words.public_read, "on|off",
              "add, set: let anyone download the objects, but not list them. "
-             "The other statements of the bucket's policy stay."),
+             "off also voids public ACLs. The other statements of the "
+             "bucket's policy stay."),
     CLI_TEXT("compression", compression, "zstd|off",
              "add, set: compress what is put from now on, where it pays, or do "
              "not. \"default\" returns to the store's choice."),

@@ -345,14 +345,15 @@ static void put_early(struct request *r, struct buf *text)
 
 /* Answer although the body has not come: MHD takes no response between the
  * first call and the end of the body. Gives what has MHD close the connection.
- * During a penalty it does nothing, and the body is discarded meanwhile. A
- * proxy would take a connection that ends unanswered for a failed server. */
+ * A proxy would take a connection that ends unanswered for a failed server. So
+ * a guess at a secret serves its penalty while its body is discarded, and an
+ * upload with a removed key is answered at once. */
 static enum MHD_Result send_early(struct request *r)
 {
     struct buf text = {0};
 
     CHECK(r->response == NULL);
-    if (penalty_of(r) > 0) {
+    if (penalty_of(r) > 0 && r->error == S3_SignatureDoesNotMatch) {
         CHECK(r->at == REQUEST_DISCARDING); /* take_body asks again */
         return MHD_YES;
     }

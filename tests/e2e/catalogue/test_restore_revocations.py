@@ -321,7 +321,7 @@ def test_buckets_objects_providers_and_tokens_keep_what_both_states_allow(make_s
     s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
 
     put_policy(statement("Allow", "stays", "added"), statement("Deny", "barred"))
-    s.cli("bucket", "set", "web", "--public-read", "off", check=False)  # it objects to the ACL
+    s3.delete_bucket_policy(Bucket="web")
     s3.put_bucket_acl(Bucket="web", ACL="public-read")
     for one in objects:
         s3.put_object_acl(**one, ACL=acls[one["Key"]][1])

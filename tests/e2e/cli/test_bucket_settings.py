@@ -124,6 +124,7 @@ def test_a_bucket_that_stays_public_is_no_success(server, s3, bucket):
     assert done.returncode == 1 and "still public" in done.stderr
     assert policy(s3, bucket)["Statement"] == [wider]
     s3.delete_bucket_policy(Bucket=bucket)
+    s3.delete_public_access_block(Bucket=bucket)
     s3.put_bucket_acl(Bucket=bucket, ACL="public-read")
     assert state(server, bucket)[1]["public_otherwise"]
     s3.put_public_access_block(Bucket=bucket, PublicAccessBlockConfiguration={"RestrictPublicBuckets": True})
@@ -232,12 +233,11 @@ def test_public_reading_changes_with_only_the_rights_on_the_policy(server, s3, b
     assert b"not checked" in godwit("bucket", "set", bucket, "--public-read", "on").stderr
     assert anonymous(server, f"/{bucket}/a") == "200"
     done = godwit("bucket", "set", bucket, "--public-read", "off", check=False)
-    assert done.returncode == 1 and b"ACL may, and you may not read it" in done.stderr
+    assert done.returncode == 1 and b"ACLs may still admit everyone" in done.stderr
     assert anonymous(server, f"/{bucket}/a") == "403"
-    user_with(*rights, "GetBucketAcl")("bucket", "set", bucket, "--public-read", "off")
     s3.put_bucket_acl(Bucket=bucket, ACL="public-read")
-    done = user_with(*rights, "GetBucketAcl")("bucket", "set", bucket, "--public-read", "off", check=False)
-    assert done.returncode == 1 and b"still public" in done.stderr
+    user_with(*rights, "*BucketPublicAccessBlock")("bucket", "set", bucket, "--public-read", "off")
+    assert anonymous(server, f"/{bucket}/") == "403"
 
 
 def test_a_setting_that_is_replaced_whole_needs_no_right_to_read(server, bucket, user_with):

@@ -174,7 +174,7 @@ def test_a_policy_that_opens_a_bucket_needs_consent(page, store):
     assert json.loads(s3.get_bucket_policy(Bucket="rules")["Policy"]) == policy
     page.press("Edit as JSON (Bucket policy)")
     type_document(page, json.dumps({**policy, "Statement": [old, {
-        **old, "Effect": "Deny", "Condition": {"StringEquals": {"aws:<b>é": "x"}}}]}))
+        **old, "Condition": {"StringEquals": {"aws:<b>é": "x"}}}]}))
     page.press("Review")
     page.press("Save")
     page.sees('statement 2: the key "aws:<b>é" never occurs here', ".tray")

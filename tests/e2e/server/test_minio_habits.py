@@ -148,11 +148,10 @@ def test_what_godwit_lacks_is_refused_by_its_cause(store):
     assert b"split the policy" in Admin(store, *store.root.keys).send("PUT", "add-canned-policy", large, name="large").body
 
 
-def test_a_misspelt_deny_is_refused_under_its_name_and_logged_otherwise(store):
+def test_a_misspelt_deny_is_refused_under_either_name(store):
     misspelt = scenes.policy(("s3:DeleteObjects", "app/*"), Effect="Deny")
     reply = Admin(store, *store.root.keys).send("PUT", "add-canned-policy", misspelt, name="slip")
-    assert reply.status == (400 if store.as_minio else 200)
-    assert "s3:DeleteObjects" in (reply.body.decode() if store.as_minio else store.server.log(10000))
+    assert reply.status == 400 and b"s3:DeleteObjects" in reply.body
 
 
 def session_of(store, document):
@@ -301,7 +300,7 @@ def test_under_its_name_only_misspelt_names_are_refused(alike, action, key, stat
     document = scenes.policy((action, "meant/*"), Effect="Deny", Condition={"StringEquals": {key: "x"}})
     assert root.send("PUT", "add-canned-policy", document, name="spelt").status == status
     if status == 400:
-        assert b"is unknown" in root.send("PUT", "add-service-account", {"policy": document}).body
+        assert b"never occurs here" in root.send("PUT", "add-service-account", {"policy": document}).body
 
 
 @pytest.fixture

@@ -184,15 +184,15 @@ def test_nginx_is_told_not_to_read_ahead(behind):
     assert "x-accel-buffering" not in behind.raw().get("guarded", "near").headers
 
 
-def test_an_upload_with_a_removed_key_is_answered_also_during_its_penalty(behind):
+def test_an_upload_with_a_wrong_key_is_answered_also_during_its_penalty(behind):
     """A proxy takes a connection that ends without an answer for a failure of the server."""
-    def upload(sent):
+    def upload(key, sent):
         with socket.create_connection(("127.0.0.1", behind.port), 60) as connection:
             now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
             connection.sendall((
                 f"PUT /guarded/new HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: 192.0.2.99\r\nContent-Length: {1 << 30}\r\n"
                 f"x-amz-date: {now}\r\nx-amz-content-sha256: UNSIGNED-PAYLOAD\r\n"
-                f"Authorization: AWS4-HMAC-SHA256 Credential=removed/{now[:8]}/us-east-1/s3/aws4_request, "
+                f"Authorization: AWS4-HMAC-SHA256 Credential={key}/{now[:8]}/us-east-1/s3/aws4_request, "
                 f"SignedHeaders=host;x-amz-content-sha256;x-amz-date, Signature={'0' * 64}\r\n\r\n").encode())
             while not select.select([connection], [], [], 0.5)[0]:
                 connection.sendall(b"x" * 1000)
@@ -201,10 +201,11 @@ def test_an_upload_with_a_removed_key_is_answered_also_during_its_penalty(behind
 
     sent = []  # which stays empty until an answer is held back
     for _ in range(2000):
-        assert upload(sent) == b"HTTP/1.1 403"
+        assert upload(behind.credentials[0], sent) == b"HTTP/1.1 403"
         if sent:
             break
     assert sent
+    assert {upload("removed", []) for _ in range(50)} == {b"HTTP/1.1 403"}
 
 
 def test_a_proxy_is_named_by_its_address(tmp):
