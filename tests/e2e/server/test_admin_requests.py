@@ -55,9 +55,9 @@ def test_a_member_of_the_wrong_type_is_named(store, path, member):
 
 @pytest.mark.parametrize("room, taken", [(5, 5), (None, 100000)])
 def test_a_number_that_is_null_has_its_default(store, room, taken):
-    assert post(store, "events", {**TARGET, "room": room}).status == 200
+    assert post(store, "events", {**TARGET, "name": f"hook-{taken}", "room": room}).status == 200
     listed = json.loads(store.raw().request("GET", path="/-/events").body)
-    assert listed["targets"][0]["room"] == taken
+    assert {target["name"]: target["room"] for target in listed["targets"]}[f"hook-{taken}"] == taken
 
 
 def post_in_chunks(store, path, body, **query):
