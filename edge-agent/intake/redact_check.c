@@ -8,6 +8,8 @@
 #include "base/settings/config.h"
 
 constexpr char ESC = 0x1b;
+/* Binary data has a name of three bytes as a member once in 100 TB. */
+constexpr unsigned SHORT_NAME_MAX = 2;
 constexpr unsigned TEXT_BEFORE = 8; /* bytes that tell text from binary data */
 
 void redact_check_init(struct redact_check *c, const struct config_list *names)
@@ -45,7 +47,7 @@ static bool may_begin_member(const struct redact_check *c, uint8_t at)
 static bool has_name(const struct redact_check *c, uint8_t at, const char *name,
                      bool is_parsed)
 {
-    const uint8_t quote = c->recent[at--];
+    const uint8_t end = at, quote = c->recent[at--];
 
     for (size_t i = strlen(name); i > 0; i--) {
         if (name[i - 1] == '\\') {
@@ -58,7 +60,9 @@ static bool has_name(const struct redact_check *c, uint8_t at, const char *name,
             return false;
         }
     }
-    return c->recent[at] == quote && may_begin_member(c, at);
+    return c->recent[at] == quote &&
+           ((uint8_t)(end - at - 1) > SHORT_NAME_MAX ||
+            may_begin_member(c, at));
 }
 
 static bool follows_name(const struct redact_check *c, bool is_parsed)

@@ -26,8 +26,9 @@
 #define BUF [[gnu::cleanup(buf_free)]] struct buf
 
 static char gps[] = "gps", pin[] = "user.pin", face[] = "f\u00e4\U0001f600";
-static char *items[] = {gps, pin, face};
-static const struct config_list names = {items, 3};
+static char id[] = "id";
+static char *items[] = {gps, pin, face, id};
+static const struct config_list names = {items, 4};
 static const struct redact_rules rules = {.names = &names};
 static uint64_t seed = 1;
 static size_t memory;
@@ -242,6 +243,7 @@ static void loggers_lose_only_the_lines_that_hold_the_value(void **)
          "\"\n\"09:00\",\"]\"\n",
          3},
         {"app: {#012  \"gps\": " SECRET "#012}\n", 1},
+        {"app: {#012\"\u00fc\",#011\"gps\":" SECRET "#012}\n", 1},
         {"got {'gps': " SECRET "}\n", 1},
         {"1,\"{\"\"gps\"\":" SECRET "}\"\n", 1},
         {"GET /?q=%7B%22gps%22%3A" SECRET "\n", 1},
@@ -313,9 +315,9 @@ static void pictures_pass_and_archives_do_not(void **)
 {
     assert_unchanged(BYTES("\xff\xd8\xff\xe0 \"gps\":"));
     assert_unchanged(BYTES("\0\0\0 ftypisom{\"gps\":"));
-    assert_unchanged(BYTES("\x81\x02\"gps\":"));
+    assert_unchanged(BYTES("\x81\x02\"id\":"));
     assert_unchanged(BYTES("x\x9c is no zlib"));
-    assert_refused(BYTES("\x81\x02{\"gps\":1}"), ERR_BAD_INPUT, "a member");
+    assert_refused(BYTES("\x81\x02{\"id\":1}"), ERR_BAD_INPUT, "a member");
     assert_refused(BYTES("RIFF: {\"gps\":1}"), ERR_BAD_INPUT, "a member");
     assert_refused(BYTES("a\0 \0\"\0g\0p\0s\0\"\0:\0"), ERR_BAD_INPUT,
                    "a member");
