@@ -261,6 +261,20 @@ static bool put_value(const char *text, struct buf *out)
     return true;
 }
 
+/* Firmware in C often sends the NULs that end its JSON. @text is @content up to
+ * the first NUL. Bytes that begin as a number may be a binary integer. */
+static bool is_padded_json(const struct buf *content, const char *text)
+{
+    size_t len = strlen(text);
+
+    for (size_t i = len; i < content->len; i++) {
+        if (content->data[i] != 0) {
+            return false;
+        }
+    }
+    return strpbrk(text, "{[") != nullptr;
+}
+
 /* Returns false if the content is more likely a file than a reading. */
 static bool put_content(const struct buf *content, struct buf *out)
 {
@@ -268,12 +282,12 @@ static bool put_content(const struct buf *content, struct buf *out)
         content->len > 0 ? (const char *)content->data : "", content->len);
     bool is_text =
         strlen(text) == content->len && text_utf8(text, content->len);
-    bool is_json =
-        is_text && content->len <= GATHER_JSON_MAX && put_value(text, out);
+    bool is_json = (is_text || is_padded_json(content, text)) &&
+                   content->len <= GATHER_JSON_MAX && put_value(text, out);
 
     if (!is_json && content->len > GATHER_OTHER_MAX) {
         buf_printf(out, ",\"" EDGE_LEFT_OUT "\":%zu", content->len);
-    } else if (!is_text) {
+    } else if (!is_json && !is_text) {
         text = mem_realloc(text, BASE64_MAX(content->len));
         buf_printf(out, ",\"base64\":\"%s\"",
                    base64_write(content->data, content->len, text));

@@ -4,12 +4,14 @@ import gzip
 import json
 import re
 import socket
+import subprocess
 import zlib
 from compression import zstd
 
 from rig.edge import edge_at_store
+from rig.edge.edge_mqtt import Broker
 from rig.edge.edge_policy import give
-from rig.util import eventually
+from rig.util import eventually, need
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
@@ -28,7 +30,7 @@ def test_objects_are_redacted_or_refused(make_device, tmp_path):
     folder = tmp_path / "drop"
     folder.mkdir()
     d = make_device(f"--watch={folder}", seal="cluster")
-    give(d, POLICY)
+    give(d, {**POLICY, "keep": [{"prefix": "cam/", "size": "16MiB"}]})
     path = "/sensors/" + d.key("refused")
     for codec in gzip, zlib, zstd:
         d.give(codec.__name__, codec.compress(RECORD))
@@ -36,7 +38,7 @@ def test_objects_are_redacted_or_refused(make_device, tmp_path):
     upload = re.search(rb"<UploadId>(.*)</UploadId>", d.ask("POST", path + "?uploads")[1])[1].decode()
     parts = "".join(f"<Part><PartNumber>{n}</PartNumber><ETag>{d.ask('PUT', f'{path}?uploadId={upload}&partNumber={n}', body)[2]['ETag']}</ETag></Part>"
                     for n, body in ((1, b"x" * (5 << 20) + TEXT[:14]), (2, TEXT[14:])))
-    for status, said, _ in (d.ask("PUT", path, TEXT), d.ask("PUT", path, gzip.compress(TEXT)),
+    for status, said, _ in (d.ask("PUT", "/sensors/" + d.key("cam/kept"), TEXT), d.ask("PUT", path, gzip.compress(TEXT)),
                        d.ask("PUT", path, b"1", {"x-amz-meta-fix": RECORD.decode()}),
                        d.ask("POST", f"{path}?uploadId={upload}", f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>")):
         assert status == 400 and b"a member that the policy redacts" in said, said
@@ -64,3 +66,22 @@ def test_lines_are_redacted_or_refused_one_by_one(make_device, tmp_path):
     assert sorted(line.get("log") or line["message"] for line in lines) == ["harmless\n", '{"speed":3}', '{"speed":3}\n']
     assert "52.5170" not in str(lines) + d.text()
     assert d.status()["rejected_objects"] == d.status()["lost_messages"] == 2
+
+
+def test_messages_are_redacted_or_refused_and_may_end_with_nul(make_device, tmp_path):
+    broker = Broker(tmp_path)
+    try:
+        (tmp_path / "login").write_text("edge\nsecret\n")
+        d = make_device(f"--mqtt=mqtt://127.0.0.1:{broker.port}", "--mqtt-topic=#", f"--mqtt-login-file={tmp_path}/login", seal="cluster")
+        eventually(lambda: d.status()["mqtt"] == "up")
+        for refused, policy in (1, POLICY), (2, {**POLICY, "gather": [{"prefix": "room/", "wait": "24h"}]}):
+            give(d, policy)
+            for message in RECORD + b"\0", TEXT:
+                subprocess.run([need("mosquitto_pub"), "-p", str(broker.port), "-u", "edge", "-P", "secret", "-q", "1", "-t", "room/a", "-s"],
+                               input=message, check=True)
+            eventually(lambda refused=refused: d.status()["rejected_objects"] == refused)
+        assert b"52.5170" not in b"".join(delivered(d).values())
+        rows = d.store.cli("readings", f"s3://sensors/{d.key('')}", "--ca", d.store.tls_ca).stdout.splitlines()
+        assert [json.loads(row).get("speed") for row in rows] == [3, 3], rows
+    finally:
+        broker.stop()
