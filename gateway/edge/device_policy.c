@@ -19,6 +19,7 @@
 #include "fleet/former_policy.h"
 #include "fleet/obedience.h"
 #include "gateway/edge/device_terms.h"
+#include "gateway/edge/stale_redaction.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
@@ -175,17 +176,12 @@ static void apply_patch(char **text, const struct json_node *patch)
 }
 
 /* For a device without a policy of its own. @overrides may be NULL. */
-static int inherit(struct round *w, const char *group,
-                   const struct json_node *overrides, struct composed *out,
-                   struct err *err)
+static int inherit(struct round *w, const struct json_node *overrides,
+                   struct composed *out, struct err *err)
 {
     struct json_tree *tree;
     char *text = NULL;
-    int rc = read_group(w, group, err);
 
-    if (rc != 0) {
-        return rc;
-    }
     out->policy = mem_strdup(w->group_policy.value);
     out->inherited = !is_empty(out->policy);
     apply_patch(&text, overrides);
@@ -204,8 +200,7 @@ static int inherit(struct round *w, const char *group,
 /* @present is the member "policy" of the settings, and @old the policy in its
  * document. */
 static int compose_own(struct round *w, const struct json_node *present,
-                       const char *old, const char *group, struct composed *out,
-                       struct err *err)
+                       const char *old, struct composed *out, struct err *err)
 {
     const struct json_node *overrides = json_at(present, "overrides");
     const char *given = w->change.own;
@@ -214,13 +209,13 @@ static int compose_own(struct round *w, const struct json_node *present,
     if (given == NULL &&
         (overrides != NULL || json_is_true(present, "inherited") ||
          is_empty(old))) {
-        return inherit(w, group, overrides, out, err);
+        return inherit(w, overrides, out, err);
     }
     own = mem_strdup(given != NULL ? given : old);
     apply_patch(&own, w->change.patch);
     if (is_empty(own)) {
         free(own);
-        return inherit(w, group, NULL, out, err);
+        return inherit(w, NULL, out, err);
     }
     out->policy = own;
     return w->change.patch != NULL ? device_policy_check(own, strlen(own), err)
@@ -255,16 +250,16 @@ static int compose(struct round *w, const struct json_node *settings,
                    const char *old, const char *group, struct composed *out,
                    struct err *err)
 {
-    int rc = compose_own(w, json_at(settings, "policy"), old, group, out, err);
+    int rc = read_redaction(w, json_text_or(settings, "bucket", ""), err);
 
     if (rc != 0) {
         return rc;
     }
-    rc = read_redaction(w, json_text_or(settings, "bucket", ""), err);
+    rc = read_group(w, group, err);
     if (rc != 0) {
         return rc;
     }
-    rc = read_group(w, group, err);
+    rc = compose_own(w, json_at(settings, "policy"), old, out, err);
     if (rc != 0) {
         return rc;
     }
@@ -694,67 +689,16 @@ int device_policy_renew(struct request *r, const char *device,
     return rc;
 }
 
-/* Returns true if @document differs from what these two would give it. */
-static bool lacks_redaction(const char *document,
-                            const struct meta_bucket *bucket, const char *group)
-{
-    struct store_policy *rules = policy_of_bucket(bucket);
-    struct json_tree *tree = json_tree_of(document);
-    char *policy = copy_value(tree, "policy", "{}");
-    char *has = copy_value(tree, "redact", "");
-    char *due = former_policy_added(
-        rules != nullptr && rules->redact != nullptr ? rules->redact : "",
-        group, policy);
-    bool lacks = strcmp(has, due) != 0;
-
-    free(due);
-    free(has);
-    free(policy);
-    json_tree_free(tree);
-    store_policy_free(rules);
-    return lacks;
-}
-
-/* Rules that come from another site change no device's policy by themselves,
- * and a server of 0.8.0 signs a device's own policy without its group's lists.
- * After an error, the device's next report looks again. */
-static bool has_stale_redaction(struct request *r,
-                                const struct json_node *settings,
-                                const struct json_node *report)
-{
-    const struct json_node *policy = json_at(settings, "policy");
-    const char *name = json_text_or(settings, "group", "");
-    bool may_hide_group = *name != '\0' &&
-                          obedience_of(policy, report) != OBEDIENCE_FOREIGN &&
-                          (!json_is_true(policy, "inherited") ||
-                           json_at(policy, "overrides.redact") != nullptr);
-    struct meta_bucket bucket = {.owner = nullptr};
-    struct meta_device_group group = {.policy = nullptr};
-    struct err why = {{0}};
-    struct meta *m = r->store->meta;
-    bool is_stale =
-        meta_bucket_local(m, json_text_or(settings, "bucket", ""), &bucket,
-                          &why) == 0 &&
-        (may_hide_group || bucket.config[META_CONFIG_REPLICATION].len > 0) &&
-        (*name == '\0' ||
-         meta_device_group_local(m, name, &group, &why) == 0) &&
-        lacks_redaction(json_text_or(policy, "document", ""), &bucket,
-                        group.policy);
-
-    meta_device_group_free(&group);
-    meta_bucket_free(&bucket);
-    return is_stale;
-}
-
 int device_policy_insist(struct request *r, const struct meta_device *d,
                          const struct json_node *report, struct err *err)
 {
     struct json_tree *settings = json_tree_of(d->settings);
     struct json_tree *before = json_tree_of(d->report);
     const struct device_change change = {.report = report};
-    bool must = must_insist(r, json_at(json_tree_root(settings), "policy"),
-                            json_tree_root(before), report) ||
-                has_stale_redaction(r, json_tree_root(settings), report);
+    bool must =
+        must_insist(r, json_at(json_tree_root(settings), "policy"),
+                    json_tree_root(before), report) ||
+        stale_redaction_found(r->store->meta, json_tree_root(settings), report);
     uint64_t version;
 
     json_tree_free(settings);
