@@ -27,6 +27,7 @@ from rig.s3.s3http import checksum
 SECRET = "one-secret-for-every-key"
 KEYS = ["pub/a", "pub/b", "ann/a", "dev/a"]
 UPLOAD = "dev/upload"
+CANNED = {"s3:x-amz-acl": "public-read"}
 WEBSITES = "web.test"
 BYSTANDER, BYSTANDERS_KEY = "bystander", "BYSTANDERKEY"
 BLOCKS = ["BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets"]
@@ -233,6 +234,14 @@ def grant_headers(w, acl):
     return {name: ", ".join(texts) for name, texts in headers.items()}
 
 
+def also_as_canned(call, bucket, key, acl):
+    """A public grant must also be allowed as a canned ACL. These worlds test only whether there is one."""
+    action = call.actions[0]
+    if any(isinstance(grantee, str) for grantee, _ in acl):
+        call.judge = every(call.judge, lambda c: m.on_bucket(c, action, bucket, key, CANNED))
+    return call
+
+
 def unless_blocked(call, bucket, acl):
     if "BlockPublicAcls" in bucket.block and any(isinstance(g, str) for g, _ in acl):
         call.judge = lambda caller: NO
@@ -245,7 +254,7 @@ def bucket_acl(w, name):
     acl = w.acl(bucket, "WRITE")
     call = s3("PUT", bucket, None, name, "acl", headers=grant_headers(w, acl),
               effect=sets(bucket, "acl", acl))
-    return unless_blocked(call, bucket, acl)
+    return unless_blocked(also_as_canned(call, bucket, None, acl), bucket, acl)
 
 
 # ---- Objects ----
@@ -302,7 +311,8 @@ def object_acl(w, name):
     call.headers = grant_headers(w, acl)
     call.effect = sets(bucket.objects.get(key), "acl", acl)
     if any(grantee in (m.EVERYBODY, m.SIGNERS) for grantee, _ in acl):
-        call.judge = every(call.judge, lambda c: m.publishes(c, bucket, key))
+        call.judge = every(call.judge, lambda c: m.publishes(c, bucket, key, {}) and m.publishes(c, bucket, key, CANNED))
+    also_as_canned(call, bucket, key, acl)
     # An object from before the bucket's rule on sealing keeps its ACL (POLICY.md).
     call.refused = lambda reply: reply.status == 403 and b"to be sealed" not in reply.body
     return unless_blocked(call, bucket, acl) if key in bucket.objects else call

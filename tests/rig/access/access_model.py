@@ -346,13 +346,13 @@ def uploads_acl(caller: Caller, bucket: Bucket, key: str, context: dict) -> Verd
                    and shares(upload, bucket, "WRITE").allowed)
 
 
-def publishes(caller: Caller, bucket: Bucket, key: str) -> Verdict:
+def publishes(caller: Caller, bucket: Bucket, key: str, context: dict) -> Verdict:
     """What a public ACL needs beside s3:PutObjectAcl on the object (S3.md)."""
     found = bucket.objects.get(key)
     if not found or not bucket.acls or found.owner is bucket.owner or (
             found.owner is not caller.who.account and caller.who.kind != "root"):
         return YES
-    return on_bucket(caller, "s3:PutObjectAcl", bucket, key, permission="WRITE")
+    return on_bucket(caller, "s3:PutObjectAcl", bucket, key, context, "WRITE")
 
 
 def writer(caller: Caller, bucket: Bucket, gives_control: bool) -> Entity:

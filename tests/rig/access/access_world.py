@@ -581,7 +581,9 @@ class World:
             self.check(name, self.anonymous, draw(self))
             if name.startswith(("Admin", "iam:")):
                 self.check(name, narrow, draw(self))
-            for _ in range(300 if name == "Website" else 30):  # few objects are public
+            for i in range(300 if name == "Website" else 30):
+                if name == "Website" and i % 30 == 29:  # no object seems to be public
+                    self.refill()
                 call, other = draw(self), None
                 for c in self.callers:
                     if c.valid and not self.seen[name, self.verdict(c, call).allowed]:
