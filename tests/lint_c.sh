@@ -7,21 +7,22 @@ set -eu
 cd "$(dirname "$0")/.."
 base=$(tests/recent.sh)
 
+# In a pipe, a failure of git would look like no change.
+changes=$(mktemp)
+trap 'rm -f "$changes"' EXIT
+git diff -U0 --no-color --no-ext-diff "$base" -- '*.[ch]' >"$changes"
 # Git has no difference for a file that it does not track yet.
-changes() {
-    git diff -U0 --no-color --no-ext-diff "$base" -- '*.[ch]'
-    git ls-files -o --exclude-standard '*.[ch]' | while read -r file; do
-        git diff -U0 --no-color --no-ext-diff --no-index /dev/null "$file" || true
-    done
-}
+git ls-files -o --exclude-standard '*.[ch]' | while read -r file; do
+    git diff -U0 --no-color --no-ext-diff --no-index /dev/null "$file" || [ $? = 1 ]
+done >>"$changes"
 
 if [ "$1" = format ]; then
-    changes | clang-format-diff-22 -p1 -i
+    clang-format-diff-22 -p1 -i <"$changes"
     exit
 fi
 shift
 status=0
-changes | clang-format-diff-22 -p1 || status=1
-changes | clang-tidy-diff-22.py -clang-tidy-binary clang-tidy-22 -p1 -j "$(nproc)" -regex '.*\.c' \
-    -quiet -hide-progress -- "$@" 2>&1 | grep -vE '^([0-9]+ warnings? generated\.|No relevant changes found\.)?$' && status=1
+clang-format-diff-22 -p1 <"$changes" || status=1
+clang-tidy-diff-22.py -clang-tidy-binary clang-tidy-22 -p1 -j "$(nproc)" -regex '.*\.c' \
+    -quiet -hide-progress -- "$@" <"$changes" 2>&1 | grep -vE '^([0-9]+ warnings? generated\.|No relevant changes found\.)?$' && status=1
 exit $status
