@@ -345,22 +345,15 @@ soak-brokers: deps all events ## events to the real Kafka and RabbitMQ, which ar
 	$(Q)packaging/deps.sh soak
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/interop/real_brokers.py
 
-# The program as it will be when it reads one format more (meta/format.h): the
-# test of an upgrade puts it in the place of this one.
-$(B)/tests/format-next.o: meta/format.c Makefile
+# The program under another name and format (meta/format.h). "next" reads one format more, for the
+# test of an upgrade, and "older" is too old to run beside this one.
+POSE_next := -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=15
+POSE_older := -DGODWIT_VERSION='"0.7.0"' -DGODWIT_FORMAT=13
+$(B)/tests/format-next.o $(B)/tests/format-older.o: $(B)/tests/format-%.o: meta/format.c Makefile
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=15 \
-	    $(ALL_CFLAGS) -c -o $@ $<
-$(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(INSTRUMENTS) $(call link_archives,cli)
-	@echo "  LD    $@"
-	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
-
-# The program under the name and format of a release that is too old to run beside this one.
-$(B)/tests/format-older.o: meta/format.c Makefile
-	@mkdir -p $(@D)
-	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"0.7.0"' -DGODWIT_FORMAT=13 \
-	    $(ALL_CFLAGS) -c -o $@ $<
-$(B)/tests/godwit-older: $(B)/cli/main.o $(B)/tests/format-older.o $(INSTRUMENTS) $(call link_archives,cli)
+	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION $(POSE_$*) $(ALL_CFLAGS) -c -o $@ $<
+$(B)/tests/godwit-next $(B)/tests/godwit-older: $(B)/tests/godwit-%: $(B)/cli/main.o $(B)/tests/format-%.o \
+    $(INSTRUMENTS) $(call link_archives,cli)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
@@ -621,7 +614,7 @@ release-check: ## run and record the STAGES (all) that have not passed yet, in p
 
 C_FILES := $(foreach f,$(FOLDERS) tests bench,$(wildcard $(f)/*.[ch] $(f)/*/*.[ch] $(f)/*/*/*.[ch])) \
     $(wildcard tests/unit/*/*/*.[ch])
-# This compiles only what no other target does, such as the fuzzers, and the compiler's warnings are its lint.
+# The compiler's warnings are lint too, also for what no other target compiles, such as the fuzzers.
 OTHER_OBJ := $(patsubst %.c,$(B)/%.o,$(filter-out bench/edge/% tests/unit/% tests/lib/%,$(filter %.c,$(C_FILES))))
 .PHONY: lint-objects lint-sources
 lint: deps ## C: warnings, clang-format, clang-tidy, layers; the rest: tests/lint.sh
