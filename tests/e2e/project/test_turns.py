@@ -1,4 +1,4 @@
-"""Goal: CI runs each test that has changed, and gives the others equal turns, however long they take.
+"""Goal: CI runs the changed tests first, and gives the others equal turns, however long they take.
 Method: the order for many commits with the real costs, and tests/turns.py in a small repository."""
 import collections
 import os
@@ -47,12 +47,12 @@ def project(tmp_path):
         subprocess.run("git init -q && git add . && git -c user.name=a -c user.email=a@example.org commit -qm One",
                        shell=True, cwd=tmp_path, check=True, env=os.environ | {"GIT_COMMITTER_DATE": date})
 
-    def take_turns(deadline, **variables):
+    def take_turns(deadline, *options, **variables):
         env = {name: value for name, value in os.environ.items() if name != "BASE"} | variables
         return subprocess.run(
-            [sys.executable, ROOT / "tests/turns.py", "--deadline", deadline, "tests/test_old.py", "tests/test_new.py",
+            [sys.executable, ROOT / "tests/turns.py", "--deadline", deadline, *options, "tests/test_old.py", "tests/test_new.py",
              "--if-changed", "tests/test_slow_old.py", "tests/test_slow_new.py"],
-            cwd=tmp_path, env=env, check=True, capture_output=True, text=True).stdout
+            cwd=tmp_path, env=env, check=not options, capture_output=True, text=True).stdout
 
     (tmp_path / "tests").mkdir()
     commit("2020-01-01T00:00:00Z", "old", "slow_old")
@@ -65,13 +65,17 @@ def test_after_the_deadline_only_changed_tests_run(project):
     assert "Left out: tests/test_old.py\n" in printed and printed.endswith("2 passed, 0 failed\n")
 
 
+def test_changed_tests_are_bounded_too(project):
+    assert "Changed, and run: 0 of 2." in project(PAST, "--changed-seconds", "0")
+
+
 def test_with_time_to_spare_all_have_their_turn(project):
     printed = project(NEVER)
     assert "Left out" not in printed and "test_slow_old" not in printed and printed.endswith("3 passed, 0 failed\n")
 
 
 def test_the_base_can_be_named(project):
-    assert "Changed, and run: 0." in project(PAST, BASE="HEAD")
+    assert "Changed, and run: 0 of 0." in project(PAST, BASE="HEAD")
 
 
 def test_a_unit_test_changes_with_its_source():
