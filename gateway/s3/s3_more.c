@@ -7,7 +7,6 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_effect.h"
-#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/replicas/s3_replica.h"
 #include "store/documents/s3_tags.h"
@@ -161,19 +160,6 @@ static bool shows(struct request *r, const char *action,
            s3_listed_allowed(r, "s3:ReplicateObject", key, o);
 }
 
-/* MinIO counts tags for every reader. Whoever may delete an object must learn
- * that it has tags, because a move would otherwise lose them unnoticed. */
-static bool shows_tag_count(struct request *r, const struct meta_object *o)
-{
-    return dialect_is_minio(r) ||
-           shows(r,
-                 request_param(r, "versionId") != nullptr
-                     ? "s3:GetObjectVersionTagging"
-                     : "s3:GetObjectTagging",
-                 o) ||
-           shows(r, "s3:DeleteObject", o);
-}
-
 void s3_more_reply(struct request *r, const struct meta_object *o)
 {
     char date[TEXT_TIME_MAX];
@@ -182,7 +168,9 @@ void s3_more_reply(struct request *r, const struct meta_object *o)
     for (size_t i = 0; i < o->tags_len; i++) {
         count += o->tags[i] == '&';
     }
-    if (count > 0 && shows_tag_count(r, o)) {
+    /* Every reader gets this, as in MinIO, or a copy would lose the tags
+     * unnoticed. */
+    if (count > 0) {
         reply_header(r, "x-amz-tagging-count", "%u", count);
     }
     if (o->lock != META_LOCK_NONE && shows(r, "s3:GetObjectRetention", o)) {

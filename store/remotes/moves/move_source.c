@@ -627,10 +627,6 @@ static bool may_have_tags(const struct move_source *s,
     if (count != NULL) {
         return strcmp(count, "0") != 0;
     }
-    /* Godwit hides the count from a key that may not read the tags. */
-    if (s->kind == REMOTE_GODWIT) {
-        return s->doubts_rights;
-    }
     /* rclone would answer with the whole object. */
     return s->kind == REMOTE_PLAIN && !s3_head_echoes_upload(r) &&
            !atomic_load(s->lacks_tags);

@@ -127,16 +127,15 @@ def test_an_unknown_role_is_refused(store):
     sts.assume_role(RoleArn="arn:xxx:xxx:xxx:xxxx", RoleSessionName="me")
 
 
-def test_a_read_shows_locks_and_tags_only_with_their_rights(store):
+def test_a_read_shows_locks_only_with_their_rights_and_always_counts_tags(store):
     s3, place = root_of(store).s3, {"Bucket": "locked", "Key": "k"}
     s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
     s3.put_object(**place, Tagging="a=b", ObjectLockLegalHoldStatus="ON", ObjectLockMode="GOVERNANCE",
                   ObjectLockRetainUntilDate="2099-01-01T00:00:00Z")
-    details = {"s3:GetObjectTagging": "TagCount", "s3:DeleteObject": "TagCount", "s3:GetObjectRetention": "ObjectLockMode",
-               "s3:GetObjectLegalHold": "ObjectLockLegalHoldStatus"}
+    details = {"s3:GetObjectRetention": "ObjectLockMode", "s3:GetObjectLegalHold": "ObjectLockLegalHoldStatus"}
     for action, detail in details.items():
         answer = user(store, action[3:], statement("Allow", ["s3:GetObject", action])).s3.get_object(**place)
-        assert answer.keys() & set(details.values()) == {detail}
+        assert answer.keys() & set(details.values()) == {detail} and answer["TagCount"] == 1
 
 
 def test_a_link_to_a_listing_cannot_be_made_to_show_metadata(store):
