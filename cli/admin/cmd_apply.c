@@ -419,32 +419,23 @@ static enum public_reach reach_in(const char *bucket, const char *was)
     return now.on && !now.any_owner ? PUBLIC_OWN_OBJECTS : PUBLIC_ALL_OBJECTS;
 }
 
-/* A user that the file declares gets its policy and keys after the buckets. But
- * it must exist before a bucket's policy can deny it anything. */
-[[nodiscard]] static int meet_principals(struct declaration *d,
-                                         const struct json_node *answer,
-                                         struct err *err)
+/* A user that the file declares is made after the buckets. */
+[[nodiscard]] static int validate_principals(struct declaration *d,
+                                             const struct json_node *answer,
+                                             struct err *err)
 {
     const struct json_node *users = json_at(d->file.root, "users");
-    int rc = 0;
 
     JSON_EACH (p, answer, "unknown_principals") {
-        const char *user = json_text_or(p, "user", "");
         const char *warning = json_text_or(p, "warning", "");
-        const bool is_declared = json_tree_member(users, user) != nullptr;
-        const bool is_denied = json_is_true(p, "denied");
-        if (!is_declared && is_denied) {
+        if (users != nullptr &&
+            json_tree_member(users, json_text_or(p, "user", "")) != nullptr) {
+            continue;
+        }
+        if (json_is_true(p, "denied")) {
             return err_set(err, ERR_BAD_INPUT, "bucket_policy: %s", warning);
         }
-        say(d, &d->warnings, "", is_declared ? nullptr : warning);
-        if (is_denied && d->writes) {
-            rc = answer_post(
-                d->client, "/-/apply", STRINGS("user", user, "more", ""),
-                &(struct buf){.data = (void *)"{}", .len = 2}, nullptr, err);
-        }
-        if (rc != 0) {
-            return rc;
-        }
+        say(d, &d->warnings, "", warning);
     }
     return 0;
 }
@@ -562,7 +553,7 @@ static int apply_bucket(struct declaration *d, const struct json_node *n,
         rc = apply_s3_rules(d, &b, &rules_json_lifecycle, n, err);
     }
     if (rc == 0 && access != NULL) {
-        rc = meet_principals(d, now.root, err);
+        rc = validate_principals(d, now.root, err);
     }
     if (rc == 0 && access != NULL) {
         rc = apply_access(d, &b, access, public_read, err);

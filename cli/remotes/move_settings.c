@@ -61,6 +61,28 @@ int move_read_own_setting(const struct move_bucket *b, const char *sub,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* The policy is copied all the same, because its other statements protect the
+ * bucket, and the users may come later. `godwit status` also names these
+ * Denies, so a failure to ask loses nothing. */
+static void warn_of_strangers(const struct move_bucket *b, const char *policy)
+{
+    [[gnu::cleanup(buf_free)]] struct buf body = {};
+    struct answer a = {};
+
+    buf_printf(&body, "{\"bucket_policy\":%s}", policy);
+    if (answer_post(b->client, "/-/apply",
+                    STRINGS("bucket", b->name, "check", ""), &body, &a,
+                    &(struct err){}) == 0) {
+        JSON_EACH (p, a.root, "unknown_principals") {
+            if (json_is_true(p, "denied")) {
+                move_report_warning("%s: policy: %s", b->name,
+                                    json_text_or(p, "warning", ""));
+            }
+        }
+    }
+    answer_free(&a);
+}
+
 static int put_setting(const struct move_bucket *b, const char *sub,
                        const char *document, struct err *err)
 {
@@ -69,6 +91,7 @@ static int put_setting(const struct move_bucket *b, const char *sub,
     }
     if (strcmp(sub, "policy") == 0) {
         misspelt_policy(b->name, document, strlen(document));
+        warn_of_strangers(b, document);
     }
     return s3_client_put_document(b->client, b->name, NULL, NULL, sub, document,
                                   err);

@@ -52,6 +52,14 @@ static inline bool dialect_is_godwit(const struct request *r)
     return agent != nullptr && text_starts(agent, PEER_RELEASE_AGENT);
 }
 
+/* Returns true for Godwit's own command, but not for its console. */
+static inline bool dialect_is_command(const struct request *r)
+{
+    const char *agent = request_header(r, "user-agent");
+
+    return agent != nullptr && text_starts(agent, PEER_RELEASE_AGENT);
+}
+
 /* Returns true for MinIO's Java SDK up to release 8.5. It discards the answer
  * to CompleteMultipartUpload, with its ETag, if that has a checksum. */
 static inline bool dialect_is_old_minio_java(const struct request *r)

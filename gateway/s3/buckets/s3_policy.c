@@ -197,8 +197,9 @@ static int translate(struct request *r, const struct meta_config *there,
     return text->len > 0 ? compile(r, there, text, policy, err) : 0;
 }
 
-/* Validates the document as it was sent. False: a
- * reply was made. */
+/* Validates the document as it was sent. Godwit's command sees to the
+ * principals itself, because `apply` and `move` bring the users later. Returns
+ * false if an error reply was sent. */
 static bool passes_door(struct request *r, const struct meta_config *there)
 {
     const struct new_policy policy = {
@@ -206,7 +207,8 @@ static bool passes_door(struct request *r, const struct meta_config *there)
         .len = r->document.len,
         .was = there->value,
         .was_len = there->len,
-        .for_minio = is_written_for_minio(r, there)};
+        .for_minio = is_written_for_minio(r, there),
+        .is_planned = dialect_is_command(r)};
     struct err err = {{0}};
     int rc = policy_door_validate(r, &policy, &err);
 

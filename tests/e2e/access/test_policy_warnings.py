@@ -2,6 +2,7 @@
 and `godwit status` names the stored policies that would be refused.
 
 Method: tables of statements; a Deny at each place that can store one."""
+import contextlib
 import json
 from urllib.parse import unquote
 from xml.etree import ElementTree
@@ -165,3 +166,12 @@ def test_a_declared_bucket_may_deny_a_declared_user(store, tmp_path):
     path.write_text(json.dumps({"buckets": buckets, "users": {"fay": {"policy": "readwrite"}}}))
     store.cli("apply", str(path))
     assert fay in root_of(store).s3.get_bucket_policy(Bucket="declared")["Policy"]
+
+
+def test_a_move_keeps_a_policy_that_denies_somebody_unknown_here(store):
+    with contextlib.closing(Server()) as old:
+        gus = root_of(old).iam.create_user(UserName="gus")["User"]["Arn"]
+        root_of(old).make_bucket("moved", statement("Deny", "s3:*", arn("moved/*"), Principal={"AWS": gus}))
+        store.cli("remote", "add", "old", "--url", old.endpoint_as_remote, "--remote-credentials", old.credentials_path)
+        assert b"names nobody" in store.cli("move", "start", "old", "moved").stderr
+        assert gus in root_of(store).s3.get_bucket_policy(Bucket="moved")["Policy"]
