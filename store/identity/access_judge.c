@@ -220,6 +220,21 @@ static struct decision_resource resource_of(const struct access_question *q)
         .object_acl = q->object_acl};
 }
 
+/* Gives the unverified keys their plain names. Returns false if there is none.
+ */
+static bool believe_unverified(struct access_keys *keys)
+{
+    bool has_one = false;
+
+    for (size_t i = 0; i < keys->count; i++) {
+        if (keys->keys[i].name[0] == WEB_UNVERIFIED[0]) {
+            keys->keys[i].name += strlen(WEB_UNVERIFIED);
+            has_one = true;
+        }
+    }
+    return has_one;
+}
+
 struct decision access_judge(const struct store *store,
                              const struct access_question *q)
 {
@@ -232,7 +247,12 @@ struct decision access_judge(const struct store *store,
     }
     c.asks = decision_asks(&who, &what);
     make_context(store, q, &c);
-    return decide(&who, &q->action, &what, &c.request);
+    const struct decision d = decide(&who, &q->action, &what, &c.request);
+    if (!d.allow || !believe_unverified(&c.keys)) {
+        return d;
+    }
+    const struct decision believed = decide(&who, &q->action, &what, &c.request);
+    return believed.allow ? d : believed;
 }
 
 uint64_t access_asks(const struct access_question *q)

@@ -84,6 +84,11 @@ static int add_key(struct web_token *t, char *name, const char **values,
     return 0;
 }
 
+static const char *mark_of(const struct web_token *t, const char *claim)
+{
+    return web_token_vouches(t, claim) ? "" : WEB_UNVERIFIED;
+}
+
 static int add_claim(struct web_token *t, const struct json_node *claim,
                      struct err *err)
 {
@@ -99,7 +104,7 @@ static int add_claim(struct web_token *t, const struct json_node *claim,
             return 0;
         }
     }
-    return add_key(t, mem_printf("%s:%s", web_address(t->issuer), claim->name),
+    return add_key(t, mem_printf("%s%s:%s", mark_of(t, claim->name), web_address(t->issuer), claim->name),
                    values, count, err);
 }
 
@@ -175,7 +180,7 @@ static int read_claims(struct web_token *t, struct err *err)
     }
     for (const struct json_node *n = root->first; n != NULL && rc == 0;
          n = n->next) {
-        rc = web_token_vouches(t, n->name) ? add_claim(t, n, err) : 0;
+        rc = add_claim(t, n, err);
     }
     return rc == 0 ? add_tags(t, err) : rc;
 }
@@ -351,8 +356,8 @@ void web_token_person_context(const struct web_token *t, struct buf *out)
         const char *value =
             json_text_or(json_tree_root(t->claims), kept[i], "");
         char name[32];
-        if (value[0] != '\0' && web_token_vouches(t, kept[i])) {
-            snprintf(name, sizeof name, "jwt:%s", kept[i]);
+        if (value[0] != '\0') {
+            snprintf(name, sizeof name, "%sjwt:%s", mark_of(t, kept[i]), kept[i]);
             put_text(out, name);
             put_text(out, value);
         }

@@ -36,6 +36,10 @@ struct json_tree;
 #define WEB_KEYS_MAX 160
 #define WEB_TAGS_MAX 50
 
+/* Begins the name of a condition key whose value may be false. A request must
+ * be allowed both with that value and without the key. */
+#define WEB_UNVERIFIED "?"
+
 #define WEB_GOOGLE "accounts.google.com" /* the address of that issuer */
 
 /* The names of the entries in a provider's record. */
@@ -87,7 +91,7 @@ const char *web_scalar(const struct json_node *n);
 const char *web_token_text(const struct web_token *t, const char *claim);
 /* Returns true if the claim called @claim can be trusted. All claims are
  * trusted, except for an email address or a phone number that the token does
- * not call verified. Such a claim is no condition key either. */
+ * not call verified. Its condition key then begins with WEB_UNVERIFIED. */
 bool web_token_vouches(const struct web_token *t, const char *claim);
 
 /* Appends the token's subject, audience, provider and session tags to @out, as

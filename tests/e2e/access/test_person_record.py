@@ -69,6 +69,10 @@ def reads(session):
     return session.request("GET", "/photos/x").status == 200
 
 
+def reads_by_key(store, session):
+    return key_of(store, session).get("photos", "x").status == 200
+
+
 def test_the_first_key_and_earlier_sessions_follow_the_last_sign_in(store, issuer):
     earlier = sign_in(store, issuer, "ann", "writers")
     assert earlier.may() == "get put"
@@ -156,6 +160,24 @@ def test_an_unverified_address_gives_nothing_and_escapes_no_deny(store, issuer, 
     assert answer("boss", **role).status == (200 if verified else 403)
     for reply in answer("boss"), answer("banned", "writers"):
         assert reply.status == 200 if verified else "does not vouch" in refusal(reply)[1]
+
+
+def test_policies_give_an_unverified_address_the_narrower_right(store, issuer):
+    def on(effect, action, operator, key="jwt:email", **more):
+        return {"Effect": effect, "Action": action, "Condition": {operator: {key: "eve@example.org"}}, **(more or {"Resource": "*"})}
+    iam = iam_of(store)
+    iam.create_policy(PolicyName="by-address", PolicyDocument=document(
+        {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}, on("Deny", "s3:GetObject", "StringEquals"),
+        on("Allow", "s3:PutObject", "StringNotEquals"), on("Allow", "godwit:AdminUsers", "StringEquals")))
+    store.cli("provider", "map", "corp", "--claim", "groups=addressed", "--attach", "by-address")
+    eve, ida = (sign_in(store, issuer, name, "addressed", email=f"{name}@example.org") for name in ("eve", "ida"))
+    assert (eve.may(), ida.may(), reads_by_key(store, eve), reads_by_key(store, ida)) == ("", "get put", False, True)
+
+    provider = iam.list_open_id_connect_providers()["OpenIDConnectProviderList"][0]["Arn"]
+    role = iam.create_role(RoleName="not-eve", AssumeRolePolicyDocument=document(
+        on("Allow", "sts:AssumeRoleWithWebIdentity", "StringNotEquals", f"{issuer.address}:email", Principal={"Federated": provider})))
+    assert [by_token(store.raw(), issuer.token(sub=name, email=f"{name}@example.org"), RoleArn=role["Role"]["Arn"],
+                     RoleSessionName="work").status for name in ("eve", "ida")] == [403, 200]
 
 
 def test_a_policy_that_tokens_can_name_does_not_give_way_to_the_built_in_one(store):
