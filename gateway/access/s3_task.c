@@ -3,10 +3,12 @@
 #include "gateway/access/s3_context.h"
 #include "gateway/http/request.h"
 #include "store/identity/access.h"
+#include "store/identity/person_keys.h"
+#include "store/identity/session.h"
 #include "store/store.h"
 #include "store/tasks/author.h"
 
-static void put_caller(const struct request *r, bool loops, struct buf *out)
+static void put_caller(const struct request *r, unsigned flags, struct buf *out)
 {
     bool signs = r->user != NULL && r->user->device == 0;
     const char *const keys[] = {"aws:sourceip",
@@ -25,12 +27,12 @@ static void put_caller(const struct request *r, bool loops, struct buf *out)
                                                     : "REST-HEADER",
                                 NULL};
 
-    author_put(out, r->user, r->session, r->auth.access_key, keys, loops);
+    author_put(out, r->user, r->session, r->auth.access_key, keys, flags);
 }
 
 void s3_task_put_caller(const struct request *r, struct buf *out)
 {
-    put_caller(r, false, out);
+    put_caller(r, 0, out);
 }
 
 int s3_task_caller(const struct request *r, struct author *out, struct err *err)
@@ -38,17 +40,17 @@ int s3_task_caller(const struct request *r, struct author *out, struct err *err)
     struct buf b = {0};
     int rc;
 
-    put_caller(r, false, &b);
+    put_caller(r, 0, &b);
     rc = author_load(r->store, (struct command_bytes){b.data, b.len}, out, err);
     buf_free(&b);
     return rc;
 }
 
-static void append_caller(const struct request *r, bool loops,
+static void append_caller(const struct request *r, unsigned flags,
                           struct buf *value)
 {
     buf_char(value, '\0');
-    put_caller(r, loops, value);
+    put_caller(r, flags, value);
 }
 
 bool s3_task_allowed(struct request *r, enum task_kind kind,
@@ -60,7 +62,7 @@ bool s3_task_allowed(struct request *r, enum task_kind kind,
     int rc = meta_barrier(r->store->meta, &err);
 
     buf_append(&whole, value->data, value->len);
-    append_caller(r, false, &whole);
+    append_caller(r, 0, &whole);
     t.value = whole.data;
     t.len = whole.len;
     if (rc == 0) {
@@ -79,7 +81,17 @@ bool s3_task_allowed(struct request *r, enum task_kind kind,
 
 bool s3_task_sign(struct request *r, struct buf *value, bool loops)
 {
-    append_caller(r, loops, value);
+    unsigned flags = loops ? AUTHOR_LOOPS : 0;
+
+    if (r->session != nullptr && r->session->claims.kind == SESSION_PERSON) {
+        struct err err = {};
+        int rc = person_keys_keep_for_tasks(r->store, &r->session->claims, &err);
+        if (!request_ok(r, rc, &err)) {
+            return false;
+        }
+        flags |= AUTHOR_KEPT;
+    }
+    append_caller(r, flags, value);
     return value->len <= META_CONFIG_MAX ||
            reply_refuse(r, S3_MalformedXML,
                         "the document is too long: at most %d bytes",

@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/names.h"
@@ -23,6 +24,7 @@
 #define CONFIRMED "confirmed_ms"
 #define ISSUED "issued_ms"
 #define CLEARANCE "clearance"
+#define HAS_TASKS "has_tasks"
 
 /* How long a confirmation lasts. A directory can be asked at any time, but an
  * OpenID Connect provider says something only at a sign-in. */
@@ -224,13 +226,13 @@ int person_keys_note_names(struct store *store, const struct record_row *p,
 
 bool person_keys_is_idle(const struct record_row *row, uint64_t now_ms)
 {
-    return record_row_has(row, PERSON_UNTIL) &&
+    return record_row_has(row, PERSON_UNTIL) && !record_row_has(row, HAS_TASKS) &&
            record_row_u64(row, PERSON_UNTIL) < now_ms;
 }
 
 bool person_keys_are_abandoned(const struct record_row *row, uint64_t now_ms)
 {
-    return has_rights(row) &&
+    return has_rights(row) && !record_row_has(row, HAS_TASKS) &&
            record_row_u64(row, CONFIRMED) + ABANDONED_MS < now_ms &&
            record_row_u64(row, PERSON_UNTIL) < now_ms;
 }
@@ -329,6 +331,51 @@ int person_keys_begin(struct store *store, const struct session_claims *c,
     }
     record_row_free(&p);
     return rc;
+}
+
+/* ---- tasks ---- */
+
+static int keep_once(struct store *store, const struct session_claims *c,
+                     struct err *err)
+{
+    [[gnu::cleanup(record_row_free)]] struct record_row p = {}, row = {};
+    int rc = record_row_read(store, c->grant.provider, false, &p, err);
+
+    if (rc != 0 || (rc = begin_at(store, &p, c, err)) != 0) {
+        return rc;
+    }
+    rc = read_row(store, PERSON_KEY_ROWS, &p, c->grant.person, false, &row, err);
+    if (rc != 0 || !update(&row, HAS_TASKS, "1")) {
+        return rc;
+    }
+    return record_row_store(store, &row, clock_real_ms(), err);
+}
+
+int person_keys_keep_for_tasks(struct store *store,
+                               const struct session_claims *c, struct err *err)
+{
+    CHECK(c->kind == SESSION_PERSON); /* no other session has a grant */
+    for (int i = 0; i < TRIES; i++) {
+        int rc = keep_once(store, c, err);
+        if (!record_row_is_conflict(rc)) {
+            return rc;
+        }
+    }
+    return err_set(err, ERR_BUSY,
+                   "this person's record keeps changing; try again");
+}
+
+int person_keys_validate_kept(const struct store *store,
+                              const struct record_row *p,
+                              const struct session_claims *c, struct err *err)
+{
+    [[gnu::cleanup(record_row_free)]] struct record_row row = {};
+    int rc = read_record(store, p, c->grant.person, true, &row, err);
+
+    if (rc != 0 || record_row_has(&row, HAS_TASKS)) {
+        return rc;
+    }
+    return err_set(err, ERR_NOT_FOUND, "the person has left the provider");
 }
 
 /* ---- using a key ---- */

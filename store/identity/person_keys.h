@@ -31,6 +31,8 @@
  *                    lag by up to an hour; absent if the person has only
  *                    assumed roles
  *     clearance      that of the last sign-in (sign_out.h)
+ *     has_tasks      present once the person has configured a task
+ *                    (store/tasks/author.h); such a record is never idle
  *     issued_ms      when the provider issued the newest token that confirmed
  *                    the person's rights
  *
@@ -68,6 +70,18 @@ int person_keys_check(const struct store *store, const struct session_claims *c,
  * hold newer rights than the session. The call waits for the catalogue. */
 int person_keys_begin(struct store *store, const struct session_claims *c,
                       struct err *err);
+
+/* Like person_keys_begin, and keeps the record for as long as the provider
+ * knows the person, whose tasks depend on it. */
+[[nodiscard]] int person_keys_keep_for_tasks(struct store *store,
+                                             const struct session_claims *c,
+                                             struct err *err);
+/* Returns ERR_NOT_FOUND if the local copy of the catalogue has no record that
+ * is kept so, which means that the person has left the provider @p. */
+[[nodiscard]] int person_keys_validate_kept(const struct store *store,
+                                            const struct record_row *p,
+                                            const struct session_claims *c,
+                                            struct err *err);
 
 /* Updates @row, the catalogue row that owns a person's access keys, in memory
  * only. The row then says that the identity provider confirmed the rights in @c

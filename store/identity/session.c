@@ -140,7 +140,7 @@ static void name_person(struct session *s)
 
 /* A token has no room for a translation, so it holds the policy as it was
  * written. */
-static int read_policy(const struct store *store, struct session *s,
+int session_read_policy(const struct store *store, struct session *s,
                        struct err *err)
 {
     const struct session_claims *c = &s->claims;
@@ -174,7 +174,7 @@ static int open_token(const struct store *store, const uint8_t root[ROOT_KEY],
 
     atomic_store(&s->counted.refs, 1);
     if (rc == 0 && s->claims.policy_len > 0) {
-        rc = read_policy(store, s, err);
+        rc = session_read_policy(store, s, err);
     }
     if (rc == 0) {
         rc = session_read_context(&s->claims, &s->context, err);

@@ -74,6 +74,11 @@ void session_log_word(struct buf *out, const char *text);
 int session_read_context(const struct session_claims *c, struct iam_list *out,
                          struct err *err);
 
+/* Compiles the policy in the claims of @s, which must have one, into its field
+ * @policy. Under the name minio, it has MinIO's meaning. */
+[[nodiscard]] int session_read_policy(const struct store *store,
+                                      struct session *s, struct err *err);
+
 /* Computes the ARN and the id of the session @c. @u is the role or the user
  * that the session acts as. */
 void session_names(const struct access_user *u, const struct session_claims *c,

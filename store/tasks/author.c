@@ -20,7 +20,9 @@
 #include "store/identity/access_judge.h"
 #include "store/identity/access_review.h"
 #include "store/identity/person.h"
+#include "store/identity/person_keys.h"
 #include "store/identity/session.h"
+#include "store/identity/sign_out.h"
 #include "store/store.h"
 
 #define TEXT_MAX 256 /* above every name, id and address */
@@ -65,7 +67,7 @@ static void put_session(struct buf *out, const struct session *s)
 
 void author_put(struct buf *out, const struct access_user *user,
                 const struct session *session, const char *access_key,
-                const char *const *keys, bool loops)
+                const char *const *keys, unsigned flags)
 {
     enum kind kind = kind_of(user, session);
 
@@ -76,8 +78,8 @@ void author_put(struct buf *out, const struct access_user *user,
                   : kind != KEY     ? ""
                   : session != NULL ? session->claims.access_key
                                     : access_key);
-    put_u64(out, kind == KEY ? user->created_ms : 0);
-    put_u8(out, loops);
+    put_u64(out, kind == KEY ? user->created_ms : (flags & AUTHOR_KEPT) != 0);
+    put_u8(out, (flags & AUTHOR_LOOPS) != 0);
     put_session(out, session);
     for (; keys[0] != NULL; keys += 2) {
         if (keys[1] != NULL) {
@@ -93,9 +95,10 @@ struct stored {
     enum kind kind;
     char *name, *id, *key;
     uint64_t key_created_ms; /* tells the key from a later one of its name */
+    bool is_kept;            /* AUTHOR_KEPT */
 };
 
-static bool read_session(struct wire_reader *r, struct session **out)
+static bool read_session(const struct store *store, struct wire_reader *r, struct session **out)
 {
     size_t len;
     const uint8_t *p = get_blob(r, SESSION_TOKEN_MAX, &len);
@@ -110,11 +113,10 @@ static bool read_session(struct wire_reader *r, struct session **out)
     return session_claims_read(p, len, &s->claims, &unused) == 0 &&
            session_read_context(&s->claims, &s->context, &unused) == 0 &&
            (s->claims.policy_len == 0 ||
-            iam_read(IAM_IDENTITY, NULL, s->claims.policy, s->claims.policy_len,
-                     &s->policy, &unused) == 0);
+            session_read_policy(store, s, &unused) == 0);
 }
 
-static bool read_stored(struct command_bytes bytes, struct stored *s,
+static bool read_stored(const struct store *store, struct command_bytes bytes, struct stored *s,
                         struct author *a)
 {
     struct wire_reader r;
@@ -126,8 +128,9 @@ static bool read_stored(struct command_bytes bytes, struct stored *s,
     s->id = get_text(&r, TEXT_MAX);
     s->key = get_text(&r, TEXT_MAX);
     s->key_created_ms = get_u64(&r);
+    s->is_kept = s->kind == PERSON && s->key_created_ms != 0;
     a->loops = get_u8(&r) != 0;
-    good = read_session(&r, &a->session);
+    good = read_session(store, &r, &a->session);
     while (good && r.left > 0) {
         char *name = get_text(&r, TEXT_MAX), *value = get_text(&r, TEXT_MAX);
         good = wire_ok(&r) && iam_list_put(&a->keys, name, value);
@@ -181,17 +184,25 @@ static int find_named(struct store *store, const struct stored *s,
     return find_by_id(store, s->id, out, err);
 }
 
-static int find_person(struct store *store, const struct session_claims *c,
-                       struct access_user **out, struct err *err)
+/* A task outlasts its session, but is suspended by a sign-out, as keys are. */
+static int find_person(struct store *store, const struct stored *s,
+                       struct author *a, struct err *err)
 {
-    struct record_row provider;
+    [[gnu::cleanup(record_row_free)]] struct record_row provider = {};
+    const struct session_claims *c = &a->session->claims;
+    char hash[RECORD_ROW_HASH + 1];
     int rc = record_row_read(store, c->grant.provider, true, &provider, err);
 
-    if (rc == 0) {
-        rc = person_user(store, &provider, c, out, err);
+    if (rc != 0) {
+        return rc;
     }
-    record_row_free(&provider);
-    return rc;
+    rc = s->is_kept ? person_keys_validate_kept(store, &provider, c, err) : 0;
+    if (rc != 0) {
+        return rc;
+    }
+    sign_out_hash(c, &a->session->context, hash);
+    rc = sign_out_check_keys(store, hash, c->clearance, err);
+    return rc != 0 ? rc : person_by_record(store, &provider, c, &a->user, err);
 }
 
 static int find_user(struct store *store, const struct stored *s,
@@ -208,7 +219,7 @@ static int find_user(struct store *store, const struct stored *s,
         case KEY:
             return access_user(store, s->key, &a->user, err);
         case PERSON:
-            return find_person(store, &a->session->claims, &a->user, err);
+            return find_person(store, s, a, err);
         case DEVICE:
             return access_device(store, strtoull(s->key, NULL, 10), &a->user,
                                  err);
@@ -223,7 +234,7 @@ int author_load(struct store *store, struct command_bytes stored,
     int rc;
 
     *out = (struct author){.user = NULL};
-    rc = read_stored(stored, &s, out)
+    rc = read_stored(store, stored, &s, out)
              ? find_user(store, &s, out, err)
              : err_set(err, ERR_DENIED, "its author cannot be read");
     if (rc == ERR_NOT_FOUND ||
@@ -232,6 +243,7 @@ int author_load(struct store *store, struct command_bytes stored,
             err, ERR_DENIED,
             s.kind == KEY
                 ? "the access key of %s has expired, or was removed or disabled"
+            : s.kind == PERSON ? "%s was signed out, or has no rights any more"
                 : "%s was removed or disabled",
             s.name);
     }

@@ -1,8 +1,8 @@
 /* author.h: the principal who configured a task, and what it may do now.
  *
  * An author is stored with its configuration (config_author in
- * store/documents/config_judge.h). It has the present rights of its user, role
- * or account. The policy of its session, and the address and protocol of its
+ * store/documents/config_judge.h). It has the present rights of its user, role,
+ * account or person. The policy of its session, and the address and protocol of its
  * request, still count.
  *
  * From format 9 on, it follows the configuration's document and a NUL:
@@ -10,7 +10,8 @@
  *   u8 kind: 1 anonymous, 2 root, 3 account, user or role, 4 access key,
  *      5 person, 6 device
  *   text name, text id, text access key or device number
- *   u64 when that key was created, or 0
+ *   u64 when that key was created; for a person, 1 if the person's record is
+ *      kept for the task (store/identity/person_keys.h); or 0
  *   u8 1 if a link's remote led back to this store
  *   blob claims of the session, whose mark is zero; empty if there is none
  *   the name and the value of each condition key, as texts
@@ -31,13 +32,18 @@ struct meta_object;
 struct session;
 struct store;
 
+enum author_flag : unsigned {
+    AUTHOR_LOOPS = 1, /* as in struct author */
+    AUTHOR_KEPT = 2,  /* person_keys_keep_for_tasks was called for @session */
+};
+
 /* Appends the stored form of a request's caller to @out. @user is NULL for an
  * anonymous caller. @keys has the names and values of the request's condition
- * keys, and ends with NULL; a value may be NULL. @loops is as in struct author.
- */
+ * keys, and ends with NULL; a value may be NULL. @flags are of enum
+ * author_flag. */
 void author_put(struct buf *out, const struct access_user *user,
                 const struct session *session, const char *access_key,
-                const char *const *keys, bool loops);
+                const char *const *keys, unsigned flags);
 
 struct author {
     struct access_user *user; /* NULL: anonymous */

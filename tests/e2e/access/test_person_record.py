@@ -110,6 +110,27 @@ def test_a_session_follows_the_directory(store):
     assert session.has_ended()
 
 
+def test_a_task_pauses_when_its_author_leaves_or_is_signed_out(store, issuer):
+    def paused():
+        return {name for name in authors if f"-of-{name}" in store.cli("status", check=False).stdout.decode()}
+    with contextlib.closing(Slapd(free_port(), free_port())) as slapd:
+        slapd.add(person("kim"), person("lee"), group("makers", person_dn("kim"), person_dn("lee")))
+        store.cli("provider", "add", "works", *slapd.flags(), "--recheck", "1s", *PATIENT)
+        store.cli("provider", "map", "works", "--group", group_dn("makers"), "--attach", "readwrite")
+        authors = {name: Session(store.raw(), by_password(store.raw(), name, ConfigName="works")) for name in ("kim", "lee")}
+        authors["max"] = sign_in(store, issuer, "max", "writers")
+        for name, session in authors.items():
+            store.cli("mb", f"s3://log-of-{name}")
+            assert session.request("PUT", f"/log-of-{name}", query={"logging": ""}, body=(
+                b"<BucketLoggingStatus><LoggingEnabled><TargetBucket>photos</TargetBucket><TargetPrefix>log/</TargetPrefix>"
+                b"</LoggingEnabled></BucketLoggingStatus>")).status == 200
+            assert session.sign_out().status == 200
+        slapd.delete(person_dn("kim"))
+        store.cli("provider", "sign-out", "corp", "--user", "max")
+        eventually(lambda: paused() == {"kim", "max"}, 120)
+    store.cli("provider", "rm", "works")
+
+
 def test_a_sign_out_finds_a_person_by_each_name_or_fails(store, issuer, role):
     stays = sign_in(store, issuer, "stays", "readers", preferred_username="stays")
     for claim in "preferred_username", "upn", "oid", "email":
