@@ -85,7 +85,8 @@ bool s3_task_sign(struct request *r, struct buf *value, bool loops)
 
     if (r->session != nullptr && r->session->claims.kind == SESSION_PERSON) {
         struct err err = {};
-        int rc = person_keys_keep_for_tasks(r->store, &r->session->claims, &err);
+        int rc =
+            person_keys_keep_for_tasks(r->store, &r->session->claims, &err);
         if (!request_ok(r, rc, &err)) {
             return false;
         }

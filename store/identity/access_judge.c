@@ -251,7 +251,8 @@ struct decision access_judge(const struct store *store,
     if (!d.allow || !believe_unverified(&c.keys)) {
         return d;
     }
-    const struct decision believed = decide(&who, &q->action, &what, &c.request);
+    const struct decision believed =
+        decide(&who, &q->action, &what, &c.request);
     return believed.allow ? d : believed;
 }
 

@@ -226,7 +226,8 @@ int person_keys_note_names(struct store *store, const struct record_row *p,
 
 bool person_keys_is_idle(const struct record_row *row, uint64_t now_ms)
 {
-    return record_row_has(row, PERSON_UNTIL) && !record_row_has(row, HAS_TASKS) &&
+    return record_row_has(row, PERSON_UNTIL) &&
+           !record_row_has(row, HAS_TASKS) &&
            record_row_u64(row, PERSON_UNTIL) < now_ms;
 }
 
@@ -344,7 +345,8 @@ static int keep_once(struct store *store, const struct session_claims *c,
     if (rc != 0 || (rc = begin_at(store, &p, c, err)) != 0) {
         return rc;
     }
-    rc = read_row(store, PERSON_KEY_ROWS, &p, c->grant.person, false, &row, err);
+    rc =
+        read_row(store, PERSON_KEY_ROWS, &p, c->grant.person, false, &row, err);
     if (rc != 0 || !update(&row, HAS_TASKS, "1")) {
         return rc;
     }

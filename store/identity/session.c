@@ -141,7 +141,7 @@ static void name_person(struct session *s)
 /* A token has no room for a translation, so it holds the policy as it was
  * written. */
 int session_read_policy(const struct store *store, struct session *s,
-                       struct err *err)
+                        struct err *err)
 {
     const struct session_claims *c = &s->claims;
     struct json_tree *tree = NULL;

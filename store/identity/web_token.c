@@ -104,7 +104,9 @@ static int add_claim(struct web_token *t, const struct json_node *claim,
             return 0;
         }
     }
-    return add_key(t, mem_printf("%s%s:%s", mark_of(t, claim->name), web_address(t->issuer), claim->name),
+    return add_key(t,
+                   mem_printf("%s%s:%s", mark_of(t, claim->name),
+                              web_address(t->issuer), claim->name),
                    values, count, err);
 }
 
@@ -357,7 +359,8 @@ void web_token_person_context(const struct web_token *t, struct buf *out)
             json_text_or(json_tree_root(t->claims), kept[i], "");
         char name[32];
         if (value[0] != '\0') {
-            snprintf(name, sizeof name, "%sjwt:%s", mark_of(t, kept[i]), kept[i]);
+            snprintf(name, sizeof name, "%sjwt:%s", mark_of(t, kept[i]),
+                     kept[i]);
             put_text(out, name);
             put_text(out, value);
         }

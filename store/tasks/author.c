@@ -98,7 +98,8 @@ struct stored {
     bool is_kept;            /* AUTHOR_KEPT */
 };
 
-static bool read_session(const struct store *store, struct wire_reader *r, struct session **out)
+static bool read_session(const struct store *store, struct wire_reader *r,
+                         struct session **out)
 {
     size_t len;
     const uint8_t *p = get_blob(r, SESSION_TOKEN_MAX, &len);
@@ -116,8 +117,8 @@ static bool read_session(const struct store *store, struct wire_reader *r, struc
             session_read_policy(store, s, &unused) == 0);
 }
 
-static bool read_stored(const struct store *store, struct command_bytes bytes, struct stored *s,
-                        struct author *a)
+static bool read_stored(const struct store *store, struct command_bytes bytes,
+                        struct stored *s, struct author *a)
 {
     struct wire_reader r;
     bool good;
@@ -244,7 +245,7 @@ int author_load(struct store *store, struct command_bytes stored,
             s.kind == KEY
                 ? "the access key of %s has expired, or was removed or disabled"
             : s.kind == PERSON ? "%s was signed out, or has no rights any more"
-                : "%s was removed or disabled",
+                               : "%s was removed or disabled",
             s.name);
     }
     if (rc == 0 && s.kind == KEY) {

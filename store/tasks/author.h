@@ -2,8 +2,8 @@
  *
  * An author is stored with its configuration (config_author in
  * store/documents/config_judge.h). It has the present rights of its user, role,
- * account or person. The policy of its session, and the address and protocol of its
- * request, still count.
+ * account or person. The policy of its session, and the address and protocol of
+ * its request, still count.
  *
  * From format 9 on, it follows the configuration's document and a NUL:
  *

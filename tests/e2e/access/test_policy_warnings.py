@@ -168,10 +168,12 @@ def test_a_declared_bucket_may_deny_a_declared_user(store, tmp_path):
     assert fay in root_of(store).s3.get_bucket_policy(Bucket="declared")["Policy"]
 
 
-def test_a_move_keeps_a_policy_that_denies_somebody_unknown_here(store):
+def test_a_move_keeps_a_policy_that_denies_somebody_unknown_here(store, tmp_path):
     with contextlib.closing(Server()) as old:
         gus = root_of(old).iam.create_user(UserName="gus")["User"]["Arn"]
         root_of(old).make_bucket("moved", statement("Deny", "s3:*", arn("moved/*"), Principal={"AWS": gus}))
-        store.cli("remote", "add", "old", "--url", old.endpoint_as_remote, "--remote-credentials", old.credentials_path)
+        (tmp_path / "secret").write_text(old.credentials[1])
+        store.cli("remote", "add", "old", "--url", old.endpoint, "--access-key", old.credentials[0],
+                  "--secret-file", str(tmp_path / "secret"))
         assert b"names nobody" in store.cli("move", "start", "old", "moved").stderr
         assert gus in root_of(store).s3.get_bucket_policy(Bucket="moved")["Policy"]
