@@ -271,6 +271,16 @@ const char *iam_record_document(const struct iam_record *policy)
     return version != NULL ? iam_list_find(&policy->policies, version) : NULL;
 }
 
+const char *iam_record_original(const struct iam_record *policy)
+{
+    const char *version = iam_list_find(&policy->about, IAM_DEFAULT);
+    char *name = mem_printf(IAM_ORIGINAL "%s", version != NULL ? version : "");
+    const char *text = iam_list_find(&policy->about, name);
+
+    free(name);
+    return text;
+}
+
 int iam_record_texts(const struct iam_record *u, struct iam_text *out,
                      size_t *count, struct err *err)
 {

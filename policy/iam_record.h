@@ -124,6 +124,8 @@ bool iam_record_is_disabled(const struct iam_record *u);
 /* Returns the document of the default version of the managed @policy, or NULL
  * if there is none. */
 const char *iam_record_document(const struct iam_record *policy);
+/* Returns that version as it was sent to MinIO's admin API, or NULL. */
+const char *iam_record_original(const struct iam_record *policy);
 
 /* Returns the text of the entry @name, or NULL if there is no such entry. */
 const char *iam_list_find(const struct iam_list *l, const char *name);

@@ -183,15 +183,12 @@ int minio_add_policy(struct minio_call *c, struct err *err)
 
 static const char *document_of(const struct iam_record *record)
 {
-    const char *version = iam_list_find(&record->about, IAM_DEFAULT), *text;
-    char original[IDENTITIES_ORIGINAL_SIZE];
+    const char *original = iam_record_original(record);
 
-    if (version == NULL) {
+    if (iam_list_find(&record->about, IAM_DEFAULT) == nullptr) {
         return "{}";
     }
-    snprintf(original, sizeof original, IAM_ORIGINAL "%s", version);
-    text = iam_list_find(&record->about, original);
-    return text != NULL ? text : iam_record_document(record);
+    return original != nullptr ? original : iam_record_document(record);
 }
 
 static uint64_t updated_ms(const struct iam_record *record)

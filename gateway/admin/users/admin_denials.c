@@ -38,6 +38,8 @@ struct report {
 struct findings {
     struct report report;
     const char *holder, *name, *policy; /* that is being read */
+    /* A translation splits statements, so their parts need not fit together. */
+    bool is_translation;
     struct principals *everybody;
     struct buf half_public; /* names of buckets, each with its NUL */
     struct buf repeating;   /* pairs of a bucket's name and a line, likewise */
@@ -99,7 +101,8 @@ static void note(void *findings, const struct policy_finding *finding)
         buf_printf(&f->repeating, "%s%c%s%c", finding->repeated, '\0', line,
                    '\0');
         free(line);
-    } else if (finding->kind != LINT_IDLE) {
+    } else if (finding->kind == LINT_GRAVE_NAME ||
+               (finding->kind == LINT_GRAVE_CLAUSE && !f->is_translation)) {
         add_line(&f->report, f, finding->text);
     }
 }
@@ -160,6 +163,7 @@ static void read_row(void *findings, const char *holder, const char *name,
     struct err unused = {{0}}; /* what cannot be read allows nothing */
 
     f->holder = holder;
+    f->is_translation = false;
     f->name = strcmp(name, META_ROOT_USER) == 0 ? "root" : name;
     if (strcmp(holder, META_HELD_BY_KEY) == 0) {
         key_terms_read(stored, &terms, &unused);
@@ -171,6 +175,8 @@ static void read_row(void *findings, const char *holder, const char *name,
         read_policy(f, "", stored);
     } else if (iam_record_read(stored, strlen(stored), &r, &unused) == 0) {
         const char *managed = iam_record_document(&r);
+        f->is_translation = iam_record_original(&r) != nullptr ||
+                            iam_list_find(&r.about, IAM_IMPORTED) != nullptr;
         read_policy(f, "",
                     managed != NULL
                         ? managed

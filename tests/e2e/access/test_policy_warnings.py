@@ -10,6 +10,7 @@ from xml.etree import ElementTree
 import botocore.exceptions
 import pytest
 
+from rig.access.minio_admin import Admin
 from rig.access.people import admin, arn, document, made, policy_file, root_of, statement
 from rig.server import Server
 from rig.util import eventually
@@ -19,7 +20,7 @@ UNFIT = "applies to none of the resources"
 
 @pytest.fixture(scope="module")
 def store():
-    s = Server()
+    s = Server(flags=["--minio-admin"])
     yield s
     s.close()
 
@@ -134,6 +135,8 @@ def test_status_names_what_has_become_a_mistake_and_it_may_stay(store):
     root = root_of(store)
     root.make_bucket("data")
     eve = root.iam.create_user(UserName="eve")["User"]["Arn"]
+    Admin(store, *store.credentials)("PUT", "add-canned-policy", document(  # Its translation has idle parts.
+        on("s3:prefix", "s3:*", resource=arn("data"))).encode(), name="translated")
 
     def put(*statements):
         return store.raw().request("PUT", path="/data", query={"policy": ""}, body=document(*statements).encode())
