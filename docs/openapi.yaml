@@ -471,8 +471,8 @@ paths:
         - {name: update, in: query, allowEmptyValue: true, description: "Change a user's policies, or an account's kind. Not with import", schema: {type: boolean}}
         - {name: import, in: query, description: "Bring such an item from MinIO's export into root's account", schema: {type: string, enum: [group, policy, user, key, root-key]}}
         - {name: compare, in: query, description: "Answer with the rights of a user or group that no import has made, and let imported users join such a group. With the value accept, an account may have other rights too. Only with import", schema: {type: string}}
-        - {name: label, in: query, description: "The name of a key, unless it has one here. Only with import", schema: {type: string}}
-        - {name: description, in: query, description: "The description of a key, unless it has one here. Only with import", schema: {type: string}}
+        - {name: label, in: query, description: "The name of a key, unless it has one here. Only with import=key or import=root-key", schema: {type: string, maxLength: 256}}
+        - {name: description, in: query, description: "The description of a key, unless it has one here. Only with import=key or import=root-key", schema: {type: string, maxLength: 256}}
         - {name: parts, in: query, description: "Which of MinIO's policies the policy consists of (store/identity/minio_parts.h). Only with import", schema: {type: string}}
         - {name: revoke, in: query, allowEmptyValue: true, description: "Disable the user or group, or remove the key. Only with import", schema: {type: boolean}}
         - {name: check, in: query, allowEmptyValue: true, description: "Change nothing. Only with import", schema: {type: boolean}}
@@ -495,10 +495,10 @@ paths:
                 access_key: {type: string, description: "Random if it is left out. Not with update or import"}
                 secret_key: {type: string, description: "Not with update"}
                 source: {type: string, description: "A name for the MinIO that the item comes from. Only with import"}
-                user: {type: string, description: "The user of a key. Only with import"}
-                expires: {type: string, description: "When a key expires. Only with import"}
+                user: {type: string, description: "The user of a key. Only with import=key or import=root-key"}
+                expires: {type: string, description: "When a key expires. Only with import=key or import=root-key"}
                 removed: {type: string, description: "With the value skip, what was removed here is not imported again. Only with import"}
-                groups: {type: array, items: {type: string}, description: "The groups of a user. Only with import"}
+                groups: {type: array, items: {type: string}, description: "The groups of a user. Only with import=user"}
       responses:
         "200":
           description: The secret is shown this once; with update, {} or a warning

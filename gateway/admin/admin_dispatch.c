@@ -67,17 +67,33 @@ static int parse_body(struct request *r, struct json_tree **tree,
                : err_set(err, ERR_BAD_INPUT, "body: must be a JSON object");
 }
 
+/* Many clients send {} where they have nothing to say. */
+static bool is_empty(const struct buf *body)
+{
+    struct json_tree *tree = nullptr;
+
+    if (body->len == 0) {
+        return true;
+    }
+    bool is = json_tree_read(body->data, body->len, &tree, nullptr) == 0 &&
+              json_tree_root(tree)->kind == JSON_OBJECT &&
+              json_tree_root(tree)->count == 0;
+
+    json_tree_free(tree);
+    return is;
+}
+
 static int run(struct request *r, struct json_tree **tree, struct err *err)
 {
     const struct admin_row *row = admin_input_row(r);
 
-    /* The route's flags decide whether the body is gathered. */
+    /* The route's flags must agree with its row. */
     CHECK(s3_op_has(r->op, ROUTE_JSON) == (row->members != nullptr));
     CHECK(!s3_op_has(r->op, ROUTE_BODY) || row->document != nullptr);
     if (!may_run(r)) {
         return ADMIN_REPLIED;
     }
-    if (r->content_length > 0 && !s3_op_has(r->op, ROUTE_JSON | ROUTE_BODY)) {
+    if (!s3_op_has(r->op, ROUTE_JSON | ROUTE_BODY) && !is_empty(&r->document)) {
         return err_set(
             err, ERR_BAD_INPUT,
             "body: this route takes none; its parameters belong in the query");

@@ -111,8 +111,7 @@ static int find_user(const struct import_item *item, struct user_name *out,
 /* Labels that were set here stay. Returns true if it has added one. */
 static bool add_label(char **label, const char *text)
 {
-    if (*label != NULL || text == NULL || text[0] == '\0' ||
-        strlen(text) > KEY_LABEL_MAX) {
+    if (*label != NULL || text == NULL || text[0] == '\0') {
         return false;
     }
     key_terms_set(label, text);

@@ -665,8 +665,11 @@ static enum MHD_Result take_body(struct request *r, const char *data,
             take_document(r, data, given);
             *len = 0;
             break;
-        default:
-            *len = 0; /* no operation reads it */
+        default: /* only the admin API looks at a body that it does not take */
+            if (s3_operation(r->op)->admin != nullptr) {
+                take_document(r, data, given);
+            }
+            *len = 0;
     }
     r->bytes_in += given - *len;
     r->rate_bytes += given - *len;

@@ -1,5 +1,6 @@
 /* What the routes of this room take (gateway/http/admin_row.h). */
 #include "gateway/http/admin_row.h"
+#include "store/identity/key_terms.h"
 
 /* clang-format off */
 
@@ -23,6 +24,7 @@ ADMIN_INPUTS(AdminAccessCan,
 /* ---- users ---- */
 
 #define OF_IMPORT .with = "import"
+#define OF_KEY .with = "import=key import=root-key"
 
 ADMIN_INPUTS(AdminUsers,
     PARAMS(
@@ -42,9 +44,10 @@ ADMIN_INPUTS(AdminUserPut,
             "made, and let imported users join such a group. With the value "
             "accept, an account may have other rights too", OF_IMPORT),
         IN_TEXT("label", "The name of a key, unless it has one here",
-            OF_IMPORT),
+            .max = KEY_LABEL_MAX, OF_KEY),
         IN_TEXT("description",
-            "The description of a key, unless it has one here", OF_IMPORT),
+            "The description of a key, unless it has one here",
+            .max = KEY_LABEL_MAX, OF_KEY),
         IN_TEXT("parts",
             "Which of MinIO's policies the policy consists of "
             "(store/identity/minio_parts.h)", OF_IMPORT),
@@ -72,12 +75,13 @@ ADMIN_INPUTS(AdminUserPut,
         IN_TEXT("secret_key", "", .without = "update"),
         IN_TEXT("source", "A name for the MinIO that the item comes from",
             OF_IMPORT),
-        IN_TEXT("user", "The user of a key", OF_IMPORT),
-        IN_TEXT("expires", "When a key expires", OF_IMPORT),
+        IN_TEXT("user", "The user of a key", OF_KEY),
+        IN_TEXT("expires", "When a key expires", OF_KEY),
         IN_TEXT("removed",
             "With the value skip, what was removed here is not imported again",
             OF_IMPORT),
-        IN_TEXT("groups", "The groups of a user", .is_list = true, OF_IMPORT)));
+        IN_TEXT("groups", "The groups of a user", .is_list = true,
+            .with = "import=user")));
 
 ADMIN_INPUTS(AdminUserRemove, PARAMS(NAME));
 
