@@ -131,12 +131,6 @@ function review(before, after) {
 export function policyCard(whose, policy, effect, reread) {
   /** @param {object} next */
   async function commit(next) {
-    const was = new Map(leaves(policy));
-    for (const [path, value] of leaves(next)) {
-      if (/\.(age|deadline)$/.test(path) && /^"[\d.]+ ?m"$/.test(value) && was.get(path) !== value) {
-        throw new Error(`${path}: m can mean minutes or months; write min, or give days.`);
-      }
-    }
     if (!await ask({ title: "Save this policy?", body: [review(policy, next), hint(effect)],
       act: async () => {
         await unchanged(policy, reread());

@@ -133,6 +133,7 @@ static int read_bool(const struct member *m, void *field,
                : bad(err, m->name, "must be true or false");
 }
 
+/* Returns ERR_NOT_FOUND for a name that is not among @members. */
 static int take_members(const struct json_node *object,
                         const struct member *members, void *out,
                         struct err *err)
@@ -145,7 +146,7 @@ static int take_members(const struct json_node *object,
             m++;
         }
         if (m->name == NULL) {
-            return err_set(err, ERR_BAD_INPUT, "%.64s: not known", n->name);
+            return err_set(err, ERR_NOT_FOUND, "%.64s: not known", n->name);
         }
         code = m->read(m, (char *)out + m->offset, n, err);
         if (code != 0) {
@@ -188,13 +189,13 @@ static int read_class(struct edge_policy *p, const struct json_node *n,
          "must be a percentage of the spool, from 0 to 90"},
         {"order", read_order, CLASS(order)},
         {"deadline", read_time, CLASS(deadline_ms), 1, UINT64_MAX,
-         "must be a duration, such as 30s, 10m, 24h or 7d"},
+         "must be a duration, such as 30s, 10min, 24h or 7d"},
         {.name = NULL}};
     uint64_t number;
 
     if (!text_u64(n->name, &number) || number >= EDGE_CLASSES ||
         strlen(n->name) != 1) {
-        return err_set(err, ERR_BAD_INPUT,
+        return err_set(err, ERR_NOT_FOUND,
                        "%.64s: a class must be a number from 0 to 9", n->name);
     }
     return take_object(n, n->name, members, &p->classes[number], err);
@@ -605,7 +606,7 @@ static int read_policy(const struct json_node *root, struct edge_policy *out,
     return 0;
 }
 
-int edge_policy_read(const void *json, size_t len, struct edge_policy *out,
+static int read_text(const void *json, size_t len, struct edge_policy *out,
                      struct err *err)
 {
     struct json_tree *tree = NULL;
@@ -621,6 +622,30 @@ int edge_policy_read(const void *json, size_t len, struct edge_policy *out,
         json_tree_free(tree);
     }
     return code;
+}
+
+static int as_bad_input(int code)
+{
+    return code == ERR_NOT_FOUND ? ERR_BAD_INPUT : code;
+}
+
+int edge_policy_read(const void *json, size_t len, struct edge_policy *out,
+                     struct err *err)
+{
+    return as_bad_input(read_text(json, len, out, err));
+}
+
+int edge_policy_validate_name(const void *json, size_t len, struct err *err)
+{
+    struct edge_policy policy;
+    struct err why = {};
+    int code = read_text(json, len, &policy, &why);
+
+    if (code == 0) {
+        edge_policy_free(&policy);
+    }
+    return code == ERR_NOT_FOUND ? err_set(err, ERR_BAD_INPUT, "%s", why.text)
+                                 : 0;
 }
 
 void edge_policy_document(const char *device, uint64_t version,
@@ -666,7 +691,7 @@ static int open_root(const struct json_node *root, const char *device,
             edge_policy_free(out);
         }
     }
-    return code;
+    return as_bad_input(code);
 }
 
 int edge_policy_open(const void *document, size_t len, const char *device,

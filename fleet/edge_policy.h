@@ -194,6 +194,11 @@ void edge_policy_free(struct edge_policy *p);
 int edge_policy_read(const void *json, size_t len, struct edge_policy *out,
                      struct err *err);
 
+/* @json has one field, in the objects that lead to it. Returns ERR_BAD_INPUT if
+ * no policy has such a field. Its value does not matter. */
+[[nodiscard]] int edge_policy_validate_name(const void *json, size_t len,
+                                            struct err *err);
+
 /* Appends to @out the policy document for @device, ready to be signed. @policy
  * must be JSON that edge_policy_read accepts. @redact holds the redaction rules
  * of the bucket, and may be empty. */

@@ -1,6 +1,7 @@
 #include "fleet/policy_units.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -102,19 +103,34 @@ int policy_units_shorten(struct buf *document, struct err *err)
     return rc;
 }
 
-static int validate_lifetimes(const struct json_node *n, struct err *err)
+/* The depth of a tree is limited by its parser. */
+static bool has_member(const struct json_node *n,
+                       const struct json_node *member)
+{
+    for (n = n != nullptr ? n->first : nullptr; n != nullptr; n = n->next) {
+        if ((n->name != nullptr && strcmp(n->name, member->name) == 0 &&
+             json_is_text(n, "", member->text)) ||
+            has_member(n, member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int validate_lifetimes(const struct json_node *n,
+                              const struct json_node *present, struct err *err)
 {
     if (n->kind == JSON_STRING && n->name != nullptr &&
         names_have(STRINGS("deadline", "age"), n->name)) {
         uint64_t ms;
         const char *cause = typed_lifetime_ms(n->text, &ms);
 
-        return cause == nullptr || cause[0] == '\0'
+        return cause == nullptr || cause[0] == '\0' || has_member(present, n)
                    ? 0
                    : err_set(err, ERR_BAD_INPUT, "%s: %s", n->name, cause);
     }
     for (n = n->first; n != nullptr; n = n->next) {
-        int rc = validate_lifetimes(n, err);
+        int rc = validate_lifetimes(n, present, err);
 
         if (rc != 0) {
             return rc;
@@ -123,12 +139,16 @@ static int validate_lifetimes(const struct json_node *n, struct err *err)
     return 0;
 }
 
-int policy_units_validate_new(const struct buf *document, struct err *err)
+int policy_units_validate_new(const char *document, const char *present,
+                              struct err *err)
 {
-    struct json_tree *tree = json_tree_of((const char *)document->data);
-    int rc =
-        tree != nullptr ? validate_lifetimes(json_tree_root(tree), err) : 0;
+    struct json_tree *tree = json_tree_of(document);
+    struct json_tree *old = json_tree_of(present);
+    int rc = tree != nullptr ? validate_lifetimes(json_tree_root(tree),
+                                                  json_tree_root(old), err)
+                             : 0;
 
+    json_tree_free(old);
     json_tree_free(tree);
     return rc;
 }

@@ -17,10 +17,11 @@ struct err;
  * ambiguous value. */
 int policy_units_shorten(struct buf *document, struct err *err);
 
-/* Returns ERR_BAD_INPUT if a @document that a person has just written says "6m"
- * of how long data is kept. A policy that is only sent back as it was stored
- * may say so. All other mistakes are left to the policy's reader. */
-[[nodiscard]] int policy_units_validate_new(const struct buf *document,
+/* Returns ERR_BAD_INPUT if @document says "6m" of how long data is kept, unless
+ * the stored document @present says so too. Either may be NULL. All other
+ * mistakes are left to the policy's reader. */
+[[nodiscard]] int policy_units_validate_new(const char *document,
+                                            const char *present,
                                             struct err *err);
 
 #endif

@@ -683,9 +683,6 @@ static int set_policy(const struct edge_options *o, const char *device,
     } else {
         buf_str(&policy, "{}");
     }
-    if (rc == 0) {
-        rc = policy_units_validate_new(&policy, err);
-    }
     if (rc == 0 && o->all) {
         rc = check_any(o, err);
     }

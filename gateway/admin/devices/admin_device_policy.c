@@ -12,7 +12,7 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
-#include "base/text.h"
+#include "fleet/edge_policy.h"
 #include "fleet/ended.h"
 #include "fleet/policy_units.h"
 #include "gateway/admin/admin.h"
@@ -174,8 +174,6 @@ static int validate_removals(const struct json_node *object, struct buf *path,
 
     CHECK(depth <= JSON_TREE_DEPTH_MAX); /* that bounds the recursion */
     for (const struct json_node *m = object->first; m != nullptr; m = m->next) {
-        struct err why = {};
-
         path->len = len;
         buf_char(path, '{');
         json_write_quoted(path, m->name);
@@ -191,9 +189,8 @@ static int validate_removals(const struct json_node *object, struct buf *path,
         for (size_t i = 0; i <= depth; i++) {
             buf_char(path, '}');
         }
-        if (device_policy_check((char *)path->data, path->len, &why) != 0 &&
-            text_ends(why.text, ": not known")) {
-            return err_set(err, ERR_BAD_INPUT, "%s", why.text);
+        if (edge_policy_validate_name(path->data, path->len, err) != 0) {
+            return err_wrap(err, ERR_BAD_INPUT, "policy");
         }
     }
     return 0;
@@ -306,6 +303,54 @@ static int validate_given(struct request *r, const struct json_node *given,
     return rc == ERR_BAD_INPUT ? err_wrap(err, rc, "policy") : rc;
 }
 
+/* Sets *@text to the policy that the request's device or group has now. */
+static int read_present(struct request *r, char **text, struct err *err)
+{
+    const char *name = admin_param(r, "name");
+    const char *group_name = admin_param(r, "group");
+    int rc = 0;
+
+    if (name != nullptr) {
+        struct meta_device d = {};
+
+        rc = admin_device_find(r, name, &d, err);
+        struct json_tree *settings = json_tree_of(d.settings);
+
+        *text = mem_strdup(
+            json_text_or(json_tree_root(settings), "policy.document", ""));
+        json_tree_free(settings);
+        meta_device_free(&d);
+    } else if (group_name != nullptr) {
+        struct meta_device_group group = {};
+
+        rc = admin_device_group_find(r, group_name, &group, err);
+        *text = rc == 0 ? mem_strdup(group.policy) : nullptr;
+        meta_device_group_free(&group);
+    }
+    return rc;
+}
+
+/* Refuses a new "6m", and converts the other units of the request's body. */
+static int take_units(struct request *r, struct err *err)
+{
+    const char *text = (const char *)r->document.data;
+
+    if (policy_units_validate_new(text, nullptr, nullptr) != 0) {
+        char *present = nullptr;
+        int rc = read_present(r, &present, err);
+
+        if (rc == 0) {
+            rc = err_wrap(err, policy_units_validate_new(text, present, err),
+                          "policy");
+        }
+        free(present);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return err_wrap(err, policy_units_shorten(&r->document, err), "policy");
+}
+
 int admin_device_policy(struct request *r, struct err *err)
 {
     struct ended ended = {.fields = NULL};
@@ -314,10 +359,12 @@ int admin_device_policy(struct request *r, struct err *err)
     struct json_tree *tree;
     struct buf lines = {0};
     char *own = NULL;
-    int rc;
+    int rc = take_units(r, err);
 
-    if (policy_units_shorten(&r->document, err) != 0 ||
-        json_tree_read(r->document.data, r->document.len, &tree, err) != 0) {
+    if (rc != 0) {
+        return admin_device_error(r, rc, err);
+    }
+    if (json_tree_read(r->document.data, r->document.len, &tree, err) != 0) {
         return admin_device_error(r, err_wrap(err, ERR_BAD_INPUT, "policy"),
                                   err);
     }

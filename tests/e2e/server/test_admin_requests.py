@@ -204,9 +204,24 @@ def test_the_parameters_of_the_last_release_are_taken(root):
     refused(ask(root, "POST", "site?report=true", {}), "url: is missing")
 
 
-@pytest.mark.parametrize("patch, name", [({"kepe": None}, "kepe"), ({"keep": None, "redact": {"dorp": None}}, "dorp")])
-def test_a_patch_cannot_remove_a_field_that_does_not_exist(root, patch, name):
-    refused(ask(root, "POST", "devices/policy?all=true", {"merge": patch}), name + ": not known")
+@pytest.mark.parametrize("patch, why", [({"kepe": None}, "kepe: not known"), ({"classes": {"12": None}}, "12: a class must be"),
+                                        ({"keep": None, "redact": {"dorp": None}}, "dorp: not known")])
+def test_a_patch_cannot_remove_a_field_that_does_not_exist(root, patch, why):
+    refused(ask(root, "POST", "devices/policy?all=true", {"merge": patch}), why)
+
+
+def test_a_device_policy_takes_no_new_bare_m(root):
+    refused(ask(root, "POST", "devices/policy?all=true", {"classes": {"1": {"deadline": "6m"}}}), "m can mean minutes or months")
+
+
+def test_an_empty_object_is_no_body(root):
+    answer(root, "POST", "audit?checkpoint", {})
+
+
+@pytest.mark.parametrize("query, member, name", [("&label=a", {}, "label"), ("", {"expires": "2099-01-01"}, "expires")])
+def test_an_imported_user_takes_nothing_of_a_key(root, query, member, name):
+    user = {"name": "plain", "secret_key": "imported-secret"}
+    refused(ask(root, "POST", "users?import=user" + query, user | member), name + ": requires import=key")
 
 
 def test_no_part_of_a_declared_user_is_ignored(root):

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "fleet/edge_policy.h"
+#include "fleet/policy_units.h"
 
 static const char all[] =
     "{\"when_full\":\"class\",\"max_bytes\":\"64MiB\",\"max_objects\":1000,"
@@ -259,9 +260,23 @@ static void a_document_that_is_none_is_refused(void **state)
     }
 }
 
+static void a_bare_m_passes_only_if_it_is_stored(void **)
+{
+    static const char stored[] = "{\"policy\":{\"keep\":[{\"age\":\"90m\"}]}}";
+    static const char same[] = "{\"merge\":{\"keep\":[{},{\"age\":\"90m\"}]}}";
+    static const char other[] = "{\"keep\":[{\"age\":\"6m\"}]}";
+
+    assert_int_equal(policy_units_validate_new(same, stored, nullptr), 0);
+    assert_int_equal(policy_units_validate_new(same, nullptr, nullptr),
+                     ERR_BAD_INPUT);
+    assert_int_equal(policy_units_validate_new(other, stored, nullptr),
+                     ERR_BAD_INPUT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_bare_m_passes_only_if_it_is_stored),
         cmocka_unit_test(a_policy_says_all_that_it_may),
         cmocka_unit_test(an_empty_policy_says_nothing),
         cmocka_unit_test(a_refusal_names_the_field),
