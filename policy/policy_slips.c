@@ -144,6 +144,77 @@ static int find_in_durations(const struct search *s,
     return 0;
 }
 
+/* ---- what another rule removes earlier ---- */
+
+struct overridden {
+    const struct store_rule *maximum_by, *versions_by; /* or NULL */
+};
+
+/* A minimum that is as long as the rule's maximum keeps its objects anyway. */
+static struct overridden overridden_in(const struct store_policy *policy,
+                                       const struct store_rule *rule)
+{
+    struct overridden o = {};
+    struct store_care all;
+
+    store_policy_care(policy, rule->prefix, strlen(rule->prefix), &all);
+    if (all.maximum_ms < rule->maximum_ms &&
+        all.minimum_ms < rule->maximum_ms) {
+        o.maximum_by = all.maximum_by;
+    }
+    if (rule->versions_said && all.versions < rule->versions) {
+        o.versions_by = all.versions_by;
+    }
+    return o;
+}
+
+static int tell_overridden(const struct search *s,
+                           const struct store_rule *rule, const char *field,
+                           const struct store_rule *by, const char *or_else,
+                           struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
+
+    buf_printf(&text,
+               "rules[%td].retention.%s: has no effect, because the rule ",
+               rule - s->policy->rules, field);
+    json_write_quoted(&text, by->name);
+    buf_printf(
+        &text,
+        " removes the same objects earlier; narrow that rule's prefix, or %s",
+        or_else);
+    return s->fn(s->arg, &(struct policy_slip){(char *)text.data, nullptr},
+                 err);
+}
+
+static int find_overridden(const struct search *s,
+                           const struct store_rule *rule,
+                           const struct store_rule *old, struct err *err)
+{
+    const struct overridden is = overridden_in(s->policy, rule);
+    const struct overridden was =
+        old != nullptr ? overridden_in(s->present, old) : (struct overridden){};
+
+    if (is.maximum_by != nullptr &&
+        (was.maximum_by == nullptr || old->maximum_ms != rule->maximum_ms ||
+         is.maximum_by->maximum_ms < was.maximum_by->maximum_ms)) {
+        int rc =
+            tell_overridden(s, rule, "maximum", is.maximum_by,
+                            "give this rule a minimum of the same length", err);
+
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    if (is.versions_by != nullptr &&
+        (was.versions_by == nullptr || old->versions != rule->versions ||
+         is.versions_by->versions < was.versions_by->versions)) {
+        return tell_overridden(s, rule, "versions", is.versions_by,
+                               "leave this field out", err);
+    }
+    return 0;
+}
+
 /* ---- rules ---- */
 
 /* Returns the rule of the present policy that @rule continues, or NULL. A lock
@@ -180,6 +251,10 @@ static int find_in_rules(const struct search *s, const struct json_node *root,
             return rc;
         }
         rc = find_in_durations(s, written, rule, old, err);
+        if (rc != 0) {
+            return rc;
+        }
+        rc = find_overridden(s, rule, old, err);
         if (rc != 0) {
             return rc;
         }

@@ -1,5 +1,6 @@
 /* policy_slips.h: finds the rules of a bucket's policy that cannot mean what
- * their author meant: a prefix that is no beginning of a key, and "6m".
+ * their author meant: a prefix that is no beginning of a key, "6m", and a
+ * period that another rule cuts short.
  *
  * Such a rule is refused when it is new. A stored one keeps its meaning.
  *

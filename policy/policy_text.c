@@ -1,9 +1,11 @@
 #include "policy/policy_text.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/json/json_merge.h"
 #include "base/json/json_tree.h"
 #include "base/names.h"
 #include "base/text.h"
@@ -131,4 +133,32 @@ void policy_text_to_stored(const void *written, size_t len, struct buf *out)
 void policy_text_to_written(const void *stored, size_t len, struct buf *out)
 {
     convert(stored, len, write_members, out);
+}
+
+static char *residency_in(const struct json_tree *tree)
+{
+    const struct json_node *n = json_at(json_tree_root(tree), "residency");
+
+    return n != nullptr ? json_merge_text(n) : nullptr;
+}
+
+void policy_text_replace(const void *written, size_t len, const char *present,
+                         struct buf *out)
+{
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
+
+    buf_append(&text, written, len);
+    struct json_tree *new = json_tree_of((const char *)text.data);
+    struct json_tree *old = json_tree_of(present);
+    char *is = residency_in(new), *was = residency_in(old);
+
+    if (is != nullptr && was != nullptr && strcmp(is, was) == 0) {
+        buf_clear(&text);
+        policy_text_to_written(written, len, &text);
+    }
+    policy_text_to_stored(text.data, text.len, out);
+    free(was);
+    free(is);
+    json_tree_free(old);
+    json_tree_free(new);
 }

@@ -8,7 +8,7 @@
  *     a residency without strict  "strict": true, if it has catalogue or keys
  *     "strict": false             a residency without strict
  *
- * Both functions append to @out, and keep every other byte. They leave what is
+ * All functions append to @out, and keep every other byte. They leave what is
  * invalid as it is, for store_policy_read to refuse.
  *
  * Pure functions. Threads: any.
@@ -23,5 +23,10 @@ struct buf;
 void policy_text_to_stored(const void *written, size_t len, struct buf *out);
 /* policy_text_to_stored makes exactly @stored of the result. */
 void policy_text_to_written(const void *stored, size_t len, struct buf *out);
+/* Like policy_text_to_stored, for a policy that replaces the stored one
+ * @present, which may be NULL. A residency that comes back as it is stored
+ * keeps its meaning, because a program may have read it to change a rule. */
+void policy_text_replace(const void *written, size_t len, const char *present,
+                         struct buf *out);
 
 #endif

@@ -505,6 +505,24 @@ static int read_bucket(const struct json_node *n, struct bucket_wishes *out,
     return rc == 0 ? bucket_wishes_read(&words, out, err) : rc;
 }
 
+/* Writes the bucket @n so that its @rules leave no default to the server. */
+static void spell_out(const struct json_node *n, const struct json_node *rules,
+                      struct buf *out)
+{
+    [[gnu::cleanup(buf_free)]] struct buf stored = {};
+
+    if (rules == nullptr) {
+        buf_append(out, n->raw, n->raw_len);
+        return;
+    }
+    const char *rest = rules->raw + rules->raw_len;
+
+    policy_text_to_stored(rules->raw, rules->raw_len, &stored);
+    buf_append(out, n->raw, (size_t)(rules->raw - n->raw));
+    policy_text_to_written(stored.data, stored.len, out);
+    buf_append(out, rest, (size_t)(n->raw + n->raw_len - rest));
+}
+
 /* The bucket policy comes last, because it may deny the other requests. */
 static int apply_bucket(struct declaration *d, const struct json_node *n,
                         struct err *err)
@@ -517,13 +535,15 @@ static int apply_bucket(struct declaration *d, const struct json_node *n,
     struct answer now = {0};
     int rc = read_bucket(n, &w, err);
     enum wish public_read = w.public_read;
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
 
+    spell_out(n, rules, &text);
     rc = rc == 0
              ? ask(d,
                    STRINGS("bucket", b.name, "ec", ec, "compression",
                            compression, "unversioned",
                            w.versioning == WISH_OFF ? "" : NULL, "check", ""),
-                   n->raw, n->raw_len, &now, err)
+                   (const char *)text.data, text.len, &now, err)
              : rc;
     b.absent = !json_is_true(now.root, "exists");
     b.settings = json_at(now.root, "settings");

@@ -4,8 +4,8 @@
  *     GET ?bucket=B&key=K    what it means for each version of a key, and why
  *     GET ?bucket=B&removal  also has the notices that DELETE would give
  *     POST                   the body is the policy of the bucket that it names
- *     POST ?copied           the body is a policy as another store has stored
- * it POST ?dry-run          what it would mean for what is there, changing
+ *     POST ?copied           the body is a policy in its stored form
+ *     POST ?dry-run          what it would mean for what is there, changing
  *                            nothing; with &after=K, the "next" of the answer
  *                            before, only more of what it lists; with
  *                            &slice=N, only of about N versions
@@ -640,13 +640,23 @@ static int put(struct request *r, const struct meta_bucket *bucket,
     return rc;
 }
 
-static void convert_to_stored(struct buf *document)
+/* The caller reports an invalid policy, and a bucket that does not exist. */
+static int convert_to_stored(struct request *r, struct err *err)
 {
+    struct json_tree *tree = json_tree_of((const char *)r->document.data);
+    const char *name = json_text_or(json_tree_root(tree), "bucket", "");
+    struct meta_bucket bucket = {};
+    int rc = meta_bucket_get(r->store->meta, name, &bucket, err);
     struct buf stored = {};
 
-    policy_text_to_stored(document->data, document->len, &stored);
-    buf_free(document);
-    *document = stored;
+    policy_text_replace(
+        r->document.data, r->document.len,
+        (const char *)bucket.config[META_CONFIG_STORE_POLICY].value, &stored);
+    buf_free(&r->document);
+    r->document = stored;
+    meta_bucket_free(&bucket);
+    json_tree_free(tree);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
 int admin_policy_put(struct request *r, struct err *err)
@@ -654,10 +664,10 @@ int admin_policy_put(struct request *r, struct err *err)
     const struct buf *text = &r->document;
     struct meta_bucket bucket = {.owner = NULL};
     struct store_policy *policy = NULL;
-    int rc;
+    int rc = admin_boolean(r, "copied") ? 0 : convert_to_stored(r, err);
 
-    if (!admin_boolean(r, "copied")) {
-        convert_to_stored(&r->document);
+    if (rc != 0) {
+        return rc;
     }
     if (store_policy_read(text->data, text->len, &policy, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "policy");
@@ -715,7 +725,7 @@ static int judge_declared(struct request *r, const struct meta_bucket *b,
     struct buf declared = {0}, text = {0}, lines = {0};
     int rc;
 
-    policy_text_to_stored(document->raw, document->raw_len, &declared);
+    policy_text_replace(document->raw, document->raw_len, present, &declared);
     struct json_tree *tree = json_tree_of((const char *)declared.data);
 
     if (tree == nullptr) {

@@ -227,33 +227,6 @@ static void say_conflict(const struct store_policy *p,
     }
 }
 
-static void say_overridden(const struct store_rule *rule, const char *field,
-                           const struct store_rule *by, struct buf *lines)
-{
-    buf_printf(lines, "\"%s\" of the rule ", field);
-    json_write_quoted(lines, rule->name);
-    buf_str(lines, " has no effect, because the rule ");
-    json_write_quoted(lines, by->name);
-    buf_str(
-        lines,
-        " removes the same objects earlier; to keep them, narrow its prefix\n");
-}
-
-static void say_overlaps(const struct store_policy *p,
-                         const struct store_rule *rule, struct buf *lines)
-{
-    struct store_care all;
-
-    store_policy_care(p, rule->prefix, strlen(rule->prefix), &all);
-    if (all.maximum_ms < rule->maximum_ms) {
-        say_overridden(rule, "maximum", all.maximum_by, lines);
-    }
-    if (rule->versions_said && all.versions < rule->versions) {
-        say_overridden(rule, "versions", all.versions_by, lines);
-    }
-    say_conflict(p, rule, lines);
-}
-
 void policy_warnings(const struct store_policy *old,
                      const struct store_policy *new, struct buf *lines)
 {
@@ -265,7 +238,7 @@ void policy_warnings(const struct store_policy *old,
     }
     for (size_t i = 0; i < new->count; i++) {
         say_rule(&new->rules[i], lines);
-        say_overlaps(new, &new->rules[i], lines);
+        say_conflict(new, &new->rules[i], lines);
     }
     if (new->redact != NULL) {
         struct json_tree *names = json_tree_of(new->redact);

@@ -88,6 +88,10 @@ def test_a_residency_keeps_its_meaning_through_every_command(server, run, bucket
     check(run("policy", "apply", document=document))
     assert run("policy", "diff", document=document).stdout == "no difference\n"
     check(run("policy", "apply", document=json.loads(server.cli("policy", "show", bucket).stdout)))
+    assert post(server, stored(server, bucket)).status == 200
+    check(server.cli("policy", "show", bucket))
+    assert run("apply", document={"buckets": {bucket: {"policy": document | {"residency": zones}}}}).returncode == 0
+    assert stored(server, bucket)["residency"]["strict"]
 
 
 def test_no_other_lifetime_takes_a_bare_m(server, run, tmp_path):
@@ -98,7 +102,8 @@ def test_no_other_lifetime_takes_a_bare_m(server, run, tmp_path):
     server.cli("remote", "add", "far", "--url", server.endpoint, "--access-key", access, "--secret-file", str(tmp_path / "secret"))
     refusals = [server.cli(*line.split(), check=False, text=True) for line in (
         "audit level --keep 6m", "key add ann --expires 1y6m", "class add FAR --remote far --bucket cold --keep 6m")]
-    refusals.append(run("edge", "policy", "gate", "--set", document={"keep": [{"age": "6m"}]}))
+    server.cli("edge", "group", "gates", "--bucket", "cold", "--seal", "cluster")
+    refusals.append(run("edge", "policy", "--group", "gates", "--set", document={"keep": [{"age": "6m"}]}))
     refusals.append(run_godwit("server", "--data", str(tmp_path / "unused"), "--upload-expiry", "6m"))
     for done in refusals:
         assert done.returncode != 0 and "m can mean minutes or months; write min" in done.stderr, done

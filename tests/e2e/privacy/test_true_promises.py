@@ -52,11 +52,8 @@ def test_a_delete_marker_displaces_no_version(server, s3, bucket, tmp):
 def test_an_overridden_period_is_not_promised(server, tmp):
     wide = {"name": "all", "retention": {"maximum": "30d", "versions": 1}}
     narrow = {"name": "old", "prefix": "old/", "retention": {"maximum": "10y", "versions": 5, "at_end": "erase"}}
-    done = said(server, "policy", "check", policy(tmp, "files", wide, narrow))
-    assert "10 years" not in done.stdout and "newest 5" not in done.stdout and "erased at once" not in done.stdout
-    assert '"old/": every version is erased 30 days after' in done.stdout
-    for field in "maximum", "versions":
-        assert f'"{field}" of the rule "old" has no effect' in done.stderr
+    done = server.cli("policy", "check", policy(tmp, "files", wide, narrow), check=False, text=True)
+    assert done.returncode != 0 and 'maximum: has no effect, because the rule "all"' in done.stderr, done
     assert "no effect" not in said(server, "policy", "check", policy(tmp, "files", {**wide, "prefix": "old/a/"}, narrow)).stderr
 
     text = said(server, "policy", "check", policy(

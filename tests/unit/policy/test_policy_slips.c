@@ -106,6 +106,11 @@ static int note(void *lines, const struct policy_slip *slip, struct err *)
     "','retention':{"                        \
     "'maximum':'" time "'}}]"
 
+#define NESTED(wide, narrow)                    \
+    "'rules':[{'name':'all','retention':{" wide \
+    "}},{'name':'a','prefix':'a/','retention':{" narrow "}}]"
+#define CUT_SHORT NESTED("'maximum':'30d'", "'maximum':'1y'")
+
 static void slips_are_found_unless_they_are_stored_already(void **)
 {
     static const struct {
@@ -139,6 +144,15 @@ static void slips_are_found_unless_they_are_stored_already(void **)
         {MAXIMUM("", "6m"), MAXIMUM("a/", "6m"), "\"6min\""},
         {HOLD("a/*"), HOLD("a/*"), nullptr},
         {HOLD("a/*"), MAXIMUM("a/*", "1d"), "write \"a/\""},
+        {CUT_SHORT, nullptr, "rules[1].retention.maximum: has no effect"},
+        {CUT_SHORT, CUT_SHORT, nullptr},
+        {CUT_SHORT, MAXIMUM("a/", "1y"), "because the rule \"all\""},
+        {NESTED("'maximum':'7d'", "'maximum':'1y'"), CUT_SHORT, "no effect"},
+        {NESTED("'maximum':'1y'", "'maximum':'30d'"), nullptr, nullptr},
+        {NESTED("'maximum':'30d'", "'minimum':'1y','maximum':'1y'"), nullptr,
+         nullptr},
+        {NESTED("'versions':1", "'versions':5"), nullptr, "versions: has no"},
+        {NESTED("'versions':5", "'versions':1"), nullptr, nullptr},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
