@@ -422,19 +422,33 @@ static int ask_left(const struct options *o, uint64_t id, const char *what,
                    out, err);
 }
 
+static bool is_running(const struct json_node *answer)
+{
+    return answer_is(answer_list(answer, "erasures")->first, "state",
+                     "running");
+}
+
 /* Prints what the erasure has left. Returns an error if a copy still has its
- * data, or if that is unknown. The erasure stands whatever happens here. */
-static int report_left(const struct options *o, uint64_t id, struct err *err)
+ * data, or if that is unknown and @must_know. The erasure stands whatever
+ * happens here. */
+static int report_left(const struct options *o, uint64_t id, bool must_know,
+                       struct err *err)
 {
     [[gnu::cleanup(answer_free)]] struct answer a = {};
     int rc = ask_left(o, id, "all", o->subject != NULL || o->wait, &a, err);
 
     if (rc != 0) {
-        return err_wrap(err, rc, "could not check what is not erased");
+        err_wrap(err, rc, "could not check what is not erased");
+        if (must_know) {
+            return rc;
+        }
+        fprintf(stderr, "%s\n", err->text);
+        return 0;
     }
     erase_copies_warn(a.root);
     print_left(a.root, stderr);
-    if (erase_copies_remain(a.root)) {
+    /* A running erasure may still come to the copy. */
+    if (!is_running(a.root) && erase_copies_remain(a.root)) {
         return err_set(err, ERR_PRECONDITION,
                        "the data remains in copies; erase those too");
     }
@@ -445,8 +459,24 @@ static void warn_of_left(const struct options *o, uint64_t id)
 {
     struct err err = {};
 
-    if (report_left(o, id, &err) != 0) {
+    if (report_left(o, id, false, &err) != 0) {
         fprintf(stderr, "%s\n", err.text);
+    }
+}
+
+/* The versions of one key go within moments, and only then is it known whether
+ * a copy has their data. The report that follows tells of an error here. */
+static void await_key(const struct options *o, uint64_t id)
+{
+    constexpr uint64_t GLANCE_MS = 50;
+    [[gnu::cleanup(answer_free)]] struct answer a = {};
+    const uint64_t began_ms = clock_mono_ms();
+    struct err err = {};
+
+    while (cli_ask(&o->common, "GET", PATH, STRINGS("id", DECIMAL(id)), &a,
+                   &err) == 0 &&
+           is_running(a.root) && clock_mono_ms() - began_ms < USUAL_MS) {
+        clock_sleep_ms(GLANCE_MS);
     }
 }
 
@@ -543,15 +573,17 @@ static int carry_out(const struct options *o, const char *const *pairs,
     if (again) {
         rc = order(o, pairs, &second, err);
     }
-    /* The first request is the one that the devices have answered. */
     if (rc != 0) {
         return rc;
     }
-    if (o->wait || o->wait_for_devices) {
-        return report_left(o, id, err);
+    const bool has_waited = o->wait || o->wait_for_devices;
+
+    if (!has_waited && !o->recursive && o->subject == nullptr &&
+        o->device == nullptr) {
+        await_key(o, id);
     }
-    warn_of_left(o, id); /* the erasure may not have got that far yet */
-    return 0;
+    /* The first request is the one that the devices have answered. */
+    return report_left(o, id, has_waited, err);
 }
 
 static int erase_selected(const struct options *o, const char *target,

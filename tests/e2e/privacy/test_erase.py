@@ -325,10 +325,19 @@ def test_the_old_name_of_a_moved_object_is_named(store, s3, bucket):
     s3.put_object(Bucket=bucket, Key="old", Body=blob(9000, 1))
     s3.copy_object(Bucket=bucket, Key="new", CopySource=f"{bucket}/old")
     s3.delete_object(Bucket=bucket, Key="old")
-    done = erase(store, f"s3://{bucket}/new", "--wait", check=False)
+    done = erase(store, f"s3://{bucket}/new", check=False)
     assert done.returncode == 1 and f'"s3://{bucket}/old"' in done.stderr, done
     erase(store, f"s3://{bucket}/old", "--wait")
     assert json.loads(erase(store, "show", str(number_of(done)), "--json").stdout)["copies_remain"] is False
+
+
+def test_a_move_without_versions_leaves_no_copy(store, s3):
+    bucket = "unversioned"
+    s3.create_bucket(Bucket=bucket)
+    s3.put_object(Bucket=bucket, Key="old", Body=blob(9000, 1))
+    s3.copy_object(Bucket=bucket, Key="new", CopySource=f"{bucket}/old")
+    s3.delete_object(Bucket=bucket, Key="old")
+    erase(store, f"s3://{bucket}/new")
 
 
 def test_a_receipt_says_what_was_erased_and_cannot_be_changed(
