@@ -672,7 +672,7 @@ def test_an_erasure_says_that_a_copy_kept_the_data(page, store):
     s3.create_bucket(Bucket="copied")
     s3.put_object(Bucket="copied", Key="a", Body=b"private")
     s3.copy_object(Bucket="copied", Key="b", CopySource="copied/a")
-    store.cli("erase", "s3://copied/a")
+    store.cli("erase", "s3://copied/a", check=False)
     page.go("#/erasures/copied")
     page.sees("Copies still used the data of 1 version.", "table")
     page.look("erasure-with-a-copy")

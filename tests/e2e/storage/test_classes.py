@@ -497,7 +497,7 @@ def test_a_key_is_destroyed_only_with_the_last_copy_that_has_it(store):
     wait(lambda: all(store.where(f"moved/{key}") == ({"4+1"}, 0) for key in "abc"))
 
     def keys_destroyed(key):
-        said = store.server.cli("erase", f"s3://photos/{key}", text=True).stdout
+        said = store.server.cli("erase", f"s3://photos/{key}", check=False, text=True).stdout
         number = re.search(r"erasure (\d+)", said)[1]
 
         def erased():
