@@ -234,21 +234,63 @@ static int read_config(const struct config_row *table, int *argc, char **argv,
     return config_file(table, o, file, err);
 }
 
+/* In @given, a setting that nobody has named is zero. */
+[[nodiscard]] static int check_agreement(const struct server_options *given,
+                                         struct err *err)
+{
+    if (given->drives != 0 && given->drive.count != 0 &&
+        given->drives != given->drive.count) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--drives contradicts the number of --drive options; "
+                       "remove one of the two settings");
+    }
+    if (given->tls != nullptr && strcmp(given->tls, "off") == 0 &&
+        given->tls_cert != nullptr) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--tls off and --tls-cert exclude each other");
+    }
+    return 0;
+}
+
+[[nodiscard]] static int read_given(const struct config_row *table, int argc,
+                                    char **argv, struct server_options *o,
+                                    struct err *err)
+{
+    int rest = 0, rc = read_config(table, &argc, argv, o, err);
+
+    if (rc != 0 ||
+        (rc = config_args(table, o, argc - 1, argv + 1, &rest, err)) != 0) {
+        return rc;
+    }
+    if (rest > 0) {
+        return err_set(err, ERR_BAD_INPUT, "%s: not an option of godwit %s",
+                       argv[1], argv[0]);
+    }
+    return check_agreement(o, err);
+}
+
 int cli_server_options(const struct config_row *table, int argc, char **argv,
                        void *o, struct err *err)
 {
-    const char *name = argv[0];
-    int rest = 0;
+    struct server_options *s = o;
+    uint64_t usual_drives;
+    char *usual_tls;
     int rc;
 
+    /* A default contradicts nothing, so these two are filled in afterwards. */
     config_init(table, o);
-    rc = read_config(table, &argc, argv, o, err);
-    if (rc == 0) {
-        rc = config_args(table, o, argc - 1, argv + 1, &rest, err);
+    usual_drives = s->drives;
+    usual_tls = s->tls;
+    s->drives = 0;
+    s->tls = nullptr;
+    rc = read_given(table, argc, argv, s, err);
+    if (s->drives == 0) {
+        s->drives = usual_drives;
     }
-    if (rc == 0 && rest > 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: not an option of godwit %s",
-                     argv[1], name);
+    if (s->tls == nullptr) {
+        s->tls = usual_tls;
+    } else {
+        free(usual_tls);
     }
     return rc;
 }

@@ -18,6 +18,8 @@ def test_repeated_names_add_up(server):
     ("ls --endpoint=http://127.0.0.1:1 --endpoint-url=http://127.0.0.1:2", "--endpoint-url: is given twice"),
     ("sync a s3://abc --dry-run --no-dry-run", "--no-dry-run: is given twice"),
     ("server --gc-delay 1h --gc-delay 2h", "--gc-delay: is given twice"),
+    ("server --drives 6 --drive a --drive b", "--drives contradicts the number of --drive options"),
+    ("server --tls off --tls-cert a --tls-key b", "--tls off and --tls-cert exclude each other"),
     ("user policy ann --attach a,b --detach b", "name the same policy"),
     ("user ls --data folder --profile other", "--data and --profile exclude each other"),
     ("erase s3://abc --subject person=", "--subject: the value is empty"),
