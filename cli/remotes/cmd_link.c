@@ -277,7 +277,7 @@ static int check(const struct options *o, struct s3_client *client,
     return 0;
 }
 
-/* The plan has one rule, with a prefix and nothing about encryption. */
+/* The plan has one enabled rule, with a prefix and nothing about encryption. */
 [[nodiscard]] static int check_rules_fit(const struct options *o,
                                          const struct s3_replication *was,
                                          struct err *err)
@@ -289,6 +289,11 @@ static int check(const struct options *o, struct s3_client *client,
             return err_set(err, ERR_PRECONDITION,
                            "this would drop what the link's rules say about "
                            "SSE-KMS; change them with PutBucketReplication");
+        }
+        if (o->prefix == nullptr && !rule->enabled) {
+            return err_set(err, ERR_PRECONDITION,
+                           "this would enable a disabled rule; change it with "
+                           "PutBucketReplication, or replace it with --prefix");
         }
         if (o->prefix == nullptr && (i > 0 || rule->tags.count > 0)) {
             return err_set(err, ERR_PRECONDITION,
@@ -327,6 +332,9 @@ static int check(const struct options *o, struct s3_client *client,
     CHECK(was->count > 0); /* a valid configuration has a rule */
     for (size_t i = 0; i < was->count; i++) {
         removals = removals && was->rules[i].removals;
+        /* --both asks for every change. */
+        plan->skips_markers |= !o->both && !was->rules[i].markers;
+        plan->skips_existing |= !o->both && !was->rules[i].existing;
     }
     plan->options.both = o->both || was->options.both;
     plan->removals = cli_is_given("removals") ? o->removals : removals;

@@ -489,9 +489,10 @@ uint64_t s3_replication_walk(const struct s3_replication *r,
 
 /* ---- writing ---- */
 
-static void write_enabled(struct buf *out, const char *name)
+static void write_status(struct buf *out, const char *name, bool is_enabled)
 {
-    buf_printf(out, "<%s><Status>Enabled</Status></%s>", name, name);
+    buf_printf(out, "<%s><Status>%s</Status></%s>", name,
+               is_enabled ? "Enabled" : "Disabled", name);
 }
 
 static void write_arn(const char *remote, const char *bucket, struct buf *out)
@@ -535,10 +536,10 @@ void s3_replication_write(const struct s3_link_plan *plan, struct buf *out)
                  "<Priority>1</Priority><Status>Enabled</Status><Filter>");
     xml_text(out, "Prefix", plan->prefix);
     buf_str(out, "</Filter>");
-    write_enabled(out, "DeleteMarkerReplication");
-    write_enabled(out, "ExistingObjectReplication");
+    write_status(out, "DeleteMarkerReplication", !plan->skips_markers);
+    write_status(out, "ExistingObjectReplication", !plan->skips_existing);
     if (plan->removals) {
-        write_enabled(out, "DeleteReplication");
+        write_status(out, "DeleteReplication", true);
     }
     xml_open(out, "Destination");
     write_arn(plan->remote, plan->bucket, out);

@@ -131,6 +131,7 @@ uint64_t s3_replication_walk(const struct s3_replication *r,
 struct s3_link_plan {
     const char *remote, *bucket, *prefix;
     bool removals;
+    bool skips_markers, skips_existing;
     struct s3_link_options options;
 };
 /* Appends the ReplicationConfiguration for @plan. */

@@ -128,3 +128,21 @@ def test_link_add_drops_no_destination_and_no_filter(ends):
         {k: rule[k] for k in ("Filter", "DeleteMarkerReplication", "Destination", "Status", "Priority")}]})
     assert b"would drop the link's filters" in refusal("godwit", "--rate", "1MiB")
     here.link("godwit", "--prefix", "a/")
+
+
+def test_link_add_does_not_begin_to_replicate_deletions_or_resume_a_rule(ends):
+    def rule():
+        return here.s3.get_bucket_replication(**here.bucket)["ReplicationConfiguration"]["Rules"][0]
+
+    def change(**elements):
+        here.s3.put_bucket_replication(**here.bucket, ReplicationConfiguration={"Role": "", "Rules": [rule() | elements]})
+
+    here, _ = ends.new_bucket()
+    here.link("godwit")
+    off = dict.fromkeys(["DeleteMarkerReplication", "ExistingObjectReplication"], {"Status": "Disabled"})
+    change(**off)
+    here.link("godwit", "--rate", "1MiB")
+    assert {name: rule()[name] for name in off} == off
+    change(Status="Disabled")
+    assert b"disabled rule" in here.cli("link", "add", here.bucket["Bucket"], "godwit", check=False).stderr
+    assert rule()["Status"] == "Disabled"
