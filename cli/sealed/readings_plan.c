@@ -322,11 +322,16 @@ static void take(struct listing *l, const struct s3_object *listed)
     buf_free(&plain);
 }
 
-static int list_page(struct s3_client *c, const struct s3_list *l,
+static int list_page(struct s3_client *c, struct s3_list *l,
                      struct s3_page *out, struct err *err)
 {
     int rc = s3_client_list_objects(c, l, out, err);
 
+    /* Some stores refuse every parameter that they do not know. */
+    if (l->with_metadata && (rc == ERR_UNSUPPORTED || rc == ERR_BAD_INPUT)) {
+        l->with_metadata = false;
+        rc = s3_client_list_objects(c, l, out, err);
+    }
     if (rc == 0 && l->after != NULL && out->object_count > 0 &&
         strcmp(out->objects[0].key, l->after) <= 0) {
         s3_page_free(out);
@@ -340,6 +345,7 @@ static int list(struct s3_client *c, const struct readings_source *s,
 {
     char *token = NULL, *after = NULL, span[48], *period = span;
     struct readings_span taken = s->period;
+    bool with_metadata = wants_clues(s);
     int rc;
 
     /* The store knows when a device took what a restore has undone. */
@@ -355,10 +361,11 @@ static int list(struct s3_client *c, const struct readings_source *s,
                             .token = token,
                             .after = after,
                             .period = period,
-                            .with_metadata = wants_clues(s),
+                            .with_metadata = with_metadata,
                             .max_keys = after != NULL ? KEYS_AFTER_SKIP : 0};
         struct s3_page page;
         rc = list_page(c, &l, &page, err);
+        with_metadata = l.with_metadata;
         free(token);
         free(after);
         token = after = period = NULL;
