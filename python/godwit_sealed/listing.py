@@ -32,16 +32,18 @@ class Listing:
 
     def refuse_unmatched(self, pattern: str, paths: Sequence[str]) -> None:
         """Without a names key, `pattern` has taken the sealed ones among `paths` for plain."""
-        if self._names is None:
-            self.refuse_unopened(pattern, [path for path in paths if looks_sealed(path.partition("/")[2])])
+        if self._names is not None or self._skip_unopened:
+            return
+        for bucket, _, key in (path.partition("/") for path in paths):
+            # A plain folder may look sealed, but hardly its objects too.
+            first = next(self._store.entries(bucket, key, recursive=True), None) if looks_sealed(key) else None
+            if first and looks_sealed(first.key):
+                self.refuse_unopened(pattern, [f"{bucket}/{first.key}"])
 
     def _check_without_key(self, bucket: str, key: str, top: Sequence[str]) -> None:
         folder = key.partition("/")[0]
-        if folder in top or has_magic(folder):  # A pattern has seen those names itself.
-            return
-        for name in filter(looks_sealed, top):  # A plain folder may look like that, but hardly its objects too.
-            first = next(self._store.entries(bucket, name, recursive=True), None)
-            self.refuse_unmatched(f"{bucket}/{key}", [f"{bucket}/{first.key}"] if first else [])
+        if folder not in top and not has_magic(folder):  # A pattern has seen those names itself.
+            self.refuse_unmatched(f"{bucket}/{key}", [f"{bucket}/{name}" for name in top])
 
     def check_names_key(self, bucket: str, key: str) -> None:
         """Called when nothing was found at `key`, which is also the result of a wrong or missing names key."""

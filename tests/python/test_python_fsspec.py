@@ -227,6 +227,7 @@ def test_a_pattern_that_could_match_sealed_names_fails(fs, options, put, bucket,
     path = put("plain/temp/1")
     put("TemperaturesOfBuilding12/notes.txt")  # That folder has the form of a sealed one.
     assert fs.glob(f"{bucket}/*/temp/*") == [path] and not fs.exists(f"{bucket}/other")
+    assert fs.glob(f"{bucket}/**/1") == [path] and fs.glob(f"{bucket}/*.csv") == []
     put("hidden/temp/1", names=owner.key)
     for pattern in "*/temp/*", "**/1", "plain*/*/*":
         with pytest.raises(WrongKeyError, match="pass names="):
