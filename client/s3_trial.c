@@ -97,11 +97,11 @@ static enum s3_trial_encryption encryption_named(const char *name)
 }
 
 /* @wish is a further header of the request, or NULL. */
-static int begin_and_abort(struct s3_client *c, const char *bucket,
-                           const char *prefix, const struct http_header *wish,
-                           enum s3_trial_encryption *how, struct err *err)
+[[nodiscard]] static int try_key(struct s3_client *c, const char *bucket,
+                                 const char *key,
+                                 const struct http_header *wish,
+                                 enum s3_trial_encryption *how, struct err *err)
 {
-    char *key = mem_printf("%s" S3_TRIAL_NAME, prefix);
     const struct s3_put put = {bucket, key, .headers = wish,
                                .header_count = wish != NULL};
     char *id, *encryption;
@@ -114,6 +114,16 @@ static int begin_and_abort(struct s3_client *c, const char *bucket,
         free(encryption);
         free(id);
     }
+    return rc;
+}
+
+static int begin_and_abort(struct s3_client *c, const char *bucket,
+                           const char *prefix, const struct http_header *wish,
+                           enum s3_trial_encryption *how, struct err *err)
+{
+    char *key = mem_printf("%s" S3_TRIAL_NAME, prefix);
+    int rc = try_key(c, bucket, key, wish, how, err);
+
     free(key);
     return rc;
 }
@@ -125,20 +135,23 @@ int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
 }
 
 int s3_trial_encrypted_upload(struct s3_client *c, const char *bucket,
-                              const char *prefix, enum s3_trial_encryption *how,
+                              const char *key, enum s3_trial_encryption *how,
                               struct err *err)
 {
     const struct http_header wish = {"x-amz-server-side-encryption", "AES256"};
     const struct http_header bad = {wish.name, "trial"};
-    int rc = begin_and_abort(c, bucket, prefix, &wish, how, err);
+    int rc = try_key(c, bucket, key, &wish, how, err);
     enum s3_trial_encryption unused;
 
+    if (rc != 0 || *how != S3_TRIAL_CLEAR) {
+        return rc;
+    }
     /* MinIO names no encryption in that answer. But only a store that reads the
-     * header tells a bad value from a good one. */
-    if (rc == 0 && *how == S3_TRIAL_CLEAR &&
-        begin_and_abort(c, bucket, prefix, &bad, &unused, NULL) ==
-            ERR_BAD_INPUT) {
+     * header tells a bad value from a good one, perhaps by a bucket policy. */
+    rc = try_key(c, bucket, key, &bad, &unused, err);
+    if (rc == ERR_BAD_INPUT || rc == ERR_DENIED) {
         *how = S3_TRIAL_SSE_S3;
+        return 0;
     }
     return rc;
 }

@@ -65,9 +65,9 @@ enum s3_trial_encryption { S3_TRIAL_CLEAR, S3_TRIAL_SSE_S3, S3_TRIAL_SSE_KMS };
  * have encrypted the object without being asked. */
 int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
                     enum s3_trial_encryption *how, struct err *err);
-/* Does the same, but asks for SSE-S3. */
+/* Does the same, but for @key itself, and asks for SSE-S3. */
 int s3_trial_encrypted_upload(struct s3_client *c, const char *bucket,
-                              const char *prefix, enum s3_trial_encryption *how,
+                              const char *key, enum s3_trial_encryption *how,
                               struct err *err);
 /* Returns ERR_DENIED if the store denies an upload below @prefix. It begins
  * none that the access key could not abort. */
@@ -76,7 +76,7 @@ int s3_trial_write(struct s3_client *c, const char *bucket, const char *prefix,
 
 /* ---- keys (s3_trial_keys.c) ---- */
 
-#define S3_TRIAL_NAME ".godwit-probe" /* is in the key of every trial */
+#define S3_TRIAL_NAME ".godwit-probe" /* is in the keys that trials make up */
 
 /* The forms of keys that a store changes if it treats keys as paths. */
 enum s3_key_form {

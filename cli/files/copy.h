@@ -168,9 +168,8 @@ int copy_foresee_encryption(struct copy *c, const struct copy_pair *i,
 int copy_check_names(struct copy *c, const struct copy_pair *i,
                      struct err *err);
 
-/* After a copy to a store: fails if the source of a move must stay, or if the
- * copy has lost its encryption. Otherwise it only warns of what the target has
- * dropped. */
+/* After a copy to a store: fails if the source of a move must stay. Otherwise
+ * it only warns of what the target has dropped. */
 int copy_confirm(const struct copy *c, const struct copy_pair *i,
                  struct err *err);
 /* Says what the copies have besides their bytes, as in "tags were". It leaves

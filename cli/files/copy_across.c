@@ -144,18 +144,19 @@ static int try_across(const struct copy *c, struct copy_pair *i,
     return rc;
 }
 
+/* The reason comes last, because a long one is cut off. */
 static int refuse_unencrypted(const struct copy *c, struct err *err)
 {
     struct err why = *err;
 
     return err_set(
         err, ERR_DENIED,
-        "not copied: %s; if its encryption is the cause, --encryption target "
-        "leaves that to s3://%s, which may store it in the clear%s",
-        why.text, c->to.bucket,
+        "not copied; if its encryption is the cause, --encryption target "
+        "leaves that to the bucket, which may store it in the clear%s: %s",
         c->target->encryption == TARGET_UNKNOWN
             ? ", and --encryption source overrides any default key"
-            : "");
+            : "",
+        why.text);
 }
 
 static bool may_be_about_encryption(int refusal, const struct err *why)

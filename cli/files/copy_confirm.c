@@ -235,9 +235,6 @@ static unsigned aspects_to_check(const struct copy *c, struct copy_sent sent)
         return COPY_MISSING | COPY_BYTES | COPY_METADATA | COPY_TAGS |
                (sent.encryption ? COPY_ENCRYPTION : 0);
     }
-    if (sent.encryption && !c->target->same_store && !c->target->tried_asking) {
-        aspects |= COPY_BYTES | COPY_ENCRYPTION;
-    }
     if (has_tags && !atomic_exchange(&c->target->checked_tags, true)) {
         aspects |= COPY_TAGS;
     }
@@ -332,9 +329,6 @@ int copy_confirm(const struct copy *c, const struct copy_pair *i,
     if (c->o->move && verdict != MOVE_REMOVE) {
         keep_source(c, i, verdict, found.header, err);
         return err_wrap(err, ERR_IO, "copied, but not removed");
-    }
-    if ((found.result.differs & COPY_ENCRYPTION) != 0) {
-        return keep_source(c, i, MOVE_KEEP_ENCRYPTION, found.header, err);
     }
     warn(c, &found);
     return 0;

@@ -106,17 +106,25 @@ static enum s3_trial_encryption try_default(struct target *t, const char *key)
 }
 
 /* Some stores accept a request for encryption, and store the bytes as they are.
- * If the trial fails, the copy itself must show what the store does. */
-static bool ignores_encryption(struct target *t, const char *key)
+ * The copy would show that only when its plaintext is there. */
+[[nodiscard]] static int check_encrypts(struct target *t, const char *key,
+                                        struct err *err)
 {
-    struct err why = {};
-    bool encrypts = true;
+    bool encrypts;
+    int rc;
 
     if (t->same_store || t->dry_run || t->kind == REMOTE_GODWIT ||
         t->is_device) {
-        return false;
+        return 0;
     }
-    return target_try_encrypting(t, key, &encrypts, &why) == 0 && !encrypts;
+    rc = target_try_encrypting(t, key, &encrypts, err);
+    if (rc != 0) {
+        return err_wrap(err, s3_trial_is_refusal(rc) ? ERR_UNSUPPORTED : rc,
+                        "in a trial");
+    }
+    return encrypts ? 0
+                    : err_set(err, ERR_UNSUPPORTED,
+                              "the target ignores requests for encryption");
 }
 
 int target_encryption(struct target *t, const char *key,
@@ -152,28 +160,29 @@ int target_encryption(struct target *t, const char *key,
         return err_set(err, ERR_UNSUPPORTED,
                        "the target's default encryption cannot be read");
     }
-    if (ignores_encryption(t, key)) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "the target ignores requests for encryption");
-    }
-    return 0;
+    return check_encrypts(t, key, err);
 }
 
 int target_try_encrypting(struct target *t, const char *key, bool *encrypts,
                           struct err *err)
 {
-    char *folder = mem_strndup(key, (size_t)(name_last(key) - key));
+    char *probe =
+        mem_printf("%.*s" S3_TRIAL_NAME, (int)(name_last(key) - key), key);
     int rc = 0;
 
     pthread_mutex_lock(&trying);
     if (!t->tried_asking) {
-        rc = s3_trial_encrypted_upload(t->client, t->bucket, folder,
+        rc = s3_trial_encrypted_upload(t->client, t->bucket, probe,
                                        &t->asked_upload, err);
+        if (rc == ERR_DENIED) { /* a policy may allow only certain names */
+            rc = s3_trial_encrypted_upload(t->client, t->bucket, key,
+                                           &t->asked_upload, err);
+        }
         t->tried_asking = rc == 0;
     }
     *encrypts = t->asked_upload != S3_TRIAL_CLEAR;
     pthread_mutex_unlock(&trying);
-    free(folder);
+    free(probe);
     return rc;
 }
 

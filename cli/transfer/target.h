@@ -37,8 +37,7 @@ struct target {
     enum remote_kind kind;
     enum target_default encryption;
     /* The results of trials (client/s3_trial.h), which a mutex guards. */
-    bool tried_upload;
-    _Atomic bool tried_asking;
+    bool tried_upload, tried_asking;
     enum s3_trial_encryption upload, asked_upload;
     struct s3_key_trials keys;
     /* What the comparisons of copies with their sources have shown. */
@@ -63,7 +62,7 @@ bool target_needs_asking(const struct target *t);
 /* Writes the headers that keep the encryption of the object whose HEAD or GET
  * got @source. They point into @source, and *@count is 0 if the object is not
  * encrypted, or if the bucket encrypts its copy at @key anyway. Returns
- * ERR_UNSUPPORTED if they might override a default key, or would be ignored. */
+ * ERR_UNSUPPORTED if they might override a default key, or be ignored. */
 int target_encryption(struct target *t, const char *key,
                       const struct http_response *source,
                       struct http_header out[TARGET_HEADERS_MAX], size_t *count,

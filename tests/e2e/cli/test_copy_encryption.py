@@ -137,15 +137,21 @@ def test_mv_keeps_its_source_unless_the_target_confirms_the_encryption(t, e, may
     assert "Uploads" not in e.s3.list_multipart_uploads(Bucket=e.bucket)
 
 
-def test_a_store_that_ignores_encryption_gets_no_plaintext(t, e):
-    class RefusesTrials(IgnoresEncryption):
+@pytest.mark.parametrize("kind, denies, told", [
+    (IgnoresEncryption, lambda request: False, "ignores requests"),
+    (IgnoresEncryption, lambda request: "probe" in request.key, "ignores requests"),
+    (IgnoresEncryption, lambda request: "uploads" in request.query, "in a trial: AccessDenied"),
+    (EncryptsSilently, lambda request: "probe" in request.key, ""),
+    (EncryptsSilently, lambda request: request.headers["x-amz-server-side-encryption"] == "trial", "")])
+def test_no_plaintext_is_sent_until_a_trial_shows_encryption(t, e, kind, denies, told):
+    class Target(kind):
         def answer(self, request):
-            return disguises.error(403, "AccessDenied") if "probe" in request.key else None
+            return disguises.error(403, "AccessDenied") if denies(request) else super().answer(request)
 
-    with IgnoresEncryption(t.server.port) as target:
-        assert e.copied("cp", "-r", "--to-endpoint", target.url, code=1, told="ignores requests") == "none missing missing"
-    with RefusesTrials(t.server.port) as target:
-        e.copied("cp", "-r", "--to-endpoint", target.url, code=1, told="may store the copy in the clear")
+    with Target(t.server.port) as target:
+        copies = e.copied("cp", "-r", "--to-endpoint", target.url, code=1 if told else 0, told=told)
+    assert copies == ("none missing missing" if told else "none AES256 AES256")
+    assert "Uploads" not in e.s3.list_multipart_uploads(Bucket=e.bucket)
 
 
 def test_a_full_target_is_no_reason_to_do_without_encryption(t, e):
