@@ -128,6 +128,11 @@ void intake_settle_kept(struct intake *in, uint64_t id, int code,
     settle(in, &own, code, why);
 }
 
+static bool has_nonce(const struct spool_object *o)
+{
+    return intake_nonce(o) != 0;
+}
+
 static void on_shed(void *arg, const struct spool_object *o, const char *why)
 {
     struct intake *in = arg;
@@ -206,6 +211,7 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
         .when_full = o->when_full,
         .may_halve = true,
         .stores_repeats = o->stores_repeats,
+        .replaces_nothing = has_nonce,
         .new_segment = on_segment,
         .committed = on_committed,
         .shed = on_shed,

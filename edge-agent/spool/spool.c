@@ -60,6 +60,7 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
     }
     spool_count(s, fate, e->stored_size);
     s->refused[e->class_id].count -= e->refusal != 0;
+    s->unsure_count -= e->unsure;
     s->misread_count -= e->misreads != 0;
     if (id == s->cursor.misread_id) {
         s->cursor.misread_id = s->cursor.misreads = 0;
@@ -100,6 +101,7 @@ static void settle(struct spool *s, int code, const char *why)
         }
         e->withheld = s->lanes[e->lane % SPOOL_LANES].open;
         spool_index_add(s->index, e);
+        spool_note_coming(s, e->hash);
         if (!e->withheld) {
             s->cursor.accepted_objects++;
             s->cursor.accepted_bytes += e->stored_size;

@@ -94,6 +94,9 @@ struct spool_options {
     /* The store cannot recognize a repeated delivery, so no start may hold a
      * delivered object again without the newer ones (spool_refused.h). */
     bool stores_repeats;
+    /* Returns true if the store gets @object only under a key that is free. May
+     * be NULL. */
+    bool (*replaces_nothing)(const struct spool_object *object);
     /* A new segment begins: write its seal header, at most SPOOL_HEADER_MAX
      * bytes. May be NULL. */
     int (*new_segment)(void *arg, uint64_t sequence, uint8_t *header,

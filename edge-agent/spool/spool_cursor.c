@@ -152,11 +152,11 @@ static int save_slot(struct spool *s, struct err *err)
 
 int spool_save(struct spool *s, struct err *err)
 {
-    /* No store recognizes a damaged object that the older slot brings back. */
-    bool twice = s->options.stores_repeats || s->lost_some;
+    /* The older slot must bring back no object that the store would take. */
+    bool twice = s->options.stores_repeats || s->unsaved.given_up != 0;
     int code;
 
-    if (!s->cursor_moved && !s->counted) {
+    if (!s->cursor_moved && !s->counted && s->unsaved.given_up == 0) {
         return 0;
     }
     if (s->options.saving != NULL) {
@@ -170,7 +170,9 @@ int spool_save(struct spool *s, struct err *err)
     if (code != 0) {
         return code;
     }
-    s->unsaved = (struct spool_unsaved){0};
+    if (spool_witness_create(s) ? !s->list_short : s->unsaved.given_up == 0) {
+        s->unsaved = (struct spool_unsaved){0};
+    }
     spool_notes_remove(s);
     return 0;
 }

@@ -30,6 +30,8 @@ static const char *name_of(uint32_t number, char name[NAME_SIZE])
         snprintf(name, NAME_SIZE, "cursor");
     } else if (number == SPOOL_NOTES_FILE) {
         snprintf(name, NAME_SIZE, "notes");
+    } else if (number == SPOOL_WITNESS_FILE) {
+        snprintf(name, NAME_SIZE, "witness");
     } else {
         snprintf(name, NAME_SIZE, SEGMENT "%05u", number);
     }

@@ -21,6 +21,7 @@ struct err;
 
 #define SPOOL_CURSOR_FILE UINT32_MAX
 #define SPOOL_NOTES_FILE (UINT32_MAX - 1)
+#define SPOOL_WITNESS_FILE (UINT32_MAX - 2)
 #define SPOOL_SLOTS_MAX 65535 /* a slot's number has 16 bits in the index */
 
 struct spool_disk {
@@ -56,7 +57,7 @@ unsigned spool_disk_salvage(const struct spool_disk *d, int file, uint64_t at,
 extern const struct spool_disk spool_disk_files;
 
 /* The files of folder @path, made when missing: "segment-00000", "cursor",
- * "notes". Gives *@out; spool_disk_close releases it. */
+ * "notes", "witness". Gives *@out; spool_disk_close releases it. */
 int spool_disk_open(const char *path, struct spool_disk *out, struct err *err);
 void spool_disk_close(struct spool_disk *d);
 /* Makes or removes the fence in the folder @path: a last segment whose version

@@ -111,6 +111,7 @@ static void end_doubt(struct spool *s)
     if (mark_of_flaws(s) != 0 && spool_hidden_after(s, 0) != UINT64_MAX) {
         for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
             s->newest_left[c] = larger_u64(s->newest_left[c], s->doubt.end - 1);
+            s->newest_given_up[c] = s->newest_left[c];
         }
         s->lost_some = true;
         s->slots_agree = false;

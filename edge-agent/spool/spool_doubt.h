@@ -25,6 +25,7 @@
 #include "edge-agent/link/state_file.h"
 
 struct spool;
+struct spool_object;
 
 #define SPOOL_READINGS STATE_READINGS
 #define SPOOL_AGAIN_MS STATE_AGAIN_MS
@@ -52,10 +53,13 @@ bool spool_doubt_tick(struct spool *s, uint64_t now_ms);
                                       size_t count, bool may_note);
 bool spool_must_wait(struct spool *s, uint64_t id);
 /* Does the same for a file that bypasses the spool. */
-[[nodiscard]] bool spool_note_file(struct spool *s, const char *key, size_t len,
+[[nodiscard]] bool spool_note_file(struct spool *s,
+                                   const struct spool_object *file,
                                    bool may_note);
-/* Returns true if only the notes keep an older version from being sent. */
+/* Returns true if an agent that reads no notes could send an older version. */
 bool spool_needs_notes(const struct spool *s);
+/* Returns true if some objects are unsure, and no reading will change that. */
+bool spool_stays_unsure(const struct spool *s);
 /* Returns how many objects the flawed segments are known to hide, at least. */
 uint64_t spool_missing_count(const struct spool *s);
 /* Returns that number plus the number of misread objects. */

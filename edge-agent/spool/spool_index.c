@@ -332,6 +332,23 @@ struct index_entry *spool_index_find_sendable(struct spool_index *x,
     return find(x, hash, below, false);
 }
 
+struct index_entry *spool_index_older(struct spool_index *x,
+                                      const struct index_entry *e)
+{
+    uint32_t window = place_of(x, e->id) - x->first;
+
+    for (uint32_t p = e->older; p - x->first < window;) {
+        struct index_entry *older = entry_at(x, p);
+
+        if (older->live && older->hash == e->hash) {
+            return older;
+        }
+        window = p - x->first;
+        p = older->older;
+    }
+    return nullptr;
+}
+
 void spool_index_rest(struct spool_index *x, uint32_t hash, uint64_t id)
 {
     uint32_t p = *bucket_of(x, hash);

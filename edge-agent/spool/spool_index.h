@@ -31,6 +31,7 @@ struct index_entry {
     uint16_t slot; /* number of its segment */
     unsigned kind : 2;
     bool unsure : 1; /* it is stranded by spool_overtaken.c */
+    bool outdated : 1; /* a note keeps it unsure */
     uint8_t class_id;
     uint8_t lane;
     uint8_t refusal;   /* 0, or the number of a reason (spool_refused.h) */
@@ -73,7 +74,10 @@ struct index_entry *spool_index_before(struct spool_index *x, uint64_t id);
 /* The newest of @hash with an id below @below. */
 struct index_entry *spool_index_find(struct spool_index *x, uint32_t hash,
                                      uint64_t below);
-/* Does the same, but passes over stranded entries. */
+/* Returns the next older entry with the hash of @e. */
+struct index_entry *spool_index_older(struct spool_index *x,
+                                      const struct index_entry *e);
+/* Does the same as spool_index_find, but passes over stranded entries. */
 struct index_entry *spool_index_find_sendable(struct spool_index *x,
                                               uint32_t hash, uint64_t below);
 /* Lets all entries of @hash rest whose ids are above @id. */

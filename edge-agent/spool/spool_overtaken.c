@@ -7,17 +7,21 @@
  *     the older one                      what the disk must have
  *     does not exist: SPOOL_FLAG_FIRST   nothing
  *     was given up                       a cursor that omits it
+ *     went to another S3 store           a cursor that omits it
  *     may be hidden (spool_doubt.h)      a note of the newer one
  *
- * An object that comes to light behind a note is given up. If a start cannot
- * read what the disk has, the objects that it may concern are "unsure". They
- * are stranded (spool_index.h), and so are neither sent nor lost.
+ * An object that comes to light behind a note is given up. It is "unsure" if a
+ * newer one may have left, but is not known to replace it. So after the loss of
+ * the cursor or its list, all are unsure that a newer record of their key
+ * follows, or an id without a record (spool_witness.c). Unsure objects are
+ * stranded (spool_index.h), and so are neither sent nor lost. An object that
+ * replaces nothing at the store is never given up or unsure.
  *
  * A note stays true for ever. The file "notes" is removed once the cursor has
  * passed all ids that were hidden. Each pair of its blocks has up to 204 notes.
  * One block is synced before the other is written, so either serves alone.
  *
- *      0  4  CRC32C of 4 to 19
+ *      0  4  CRC32C of 4 to 19, begun with the enum note_kind
  *      4  4  the hash of the key
  *      8  8  the id
  *     16  4  the first bytes of the key's SHA-256; 0 if it could not be read
@@ -41,6 +45,9 @@
 constexpr size_t NOTE = 20;
 constexpr size_t BLOCK_NOTES = SPOOL_BLOCK / NOTE * NOTE; /* their bytes */
 
+/* What becomes of the older objects. Agents up to 0.8.0 know only the first. */
+enum note_kind : uint32_t { NOTE_REPLACES, NOTE_KEEPS };
+
 /* Pieces, wholes and references do not replace each other by their keys. */
 static bool is_plain(const struct index_entry *e)
 {
@@ -57,34 +64,72 @@ static uint32_t digest_of_key(const char *key, size_t len)
     return load_u32(sum);
 }
 
-/* Returns 0 if the key cannot be read. */
-static uint32_t digest_of_object(struct spool *s, uint64_t id)
+static bool replaces_nothing(const struct spool *s,
+                             const struct spool_object *o)
+{
+    return s->options.replaces_nothing != nullptr &&
+           s->options.replaces_nothing(o);
+}
+
+/* All zero if the object cannot be read. */
+struct traits {
+    uint32_t digest;
+    bool replaces_nothing;
+};
+
+static struct traits traits_of(struct spool *s, uint64_t id)
 {
     [[gnu::cleanup(buf_free)]] struct buf text = {0};
     struct spool_object o;
 
-    return spool_get_checked(s, id, &o, &text, nullptr) == 0
-               ? digest_of_key(o.key, o.key_len)
-               : 0;
+    if (spool_get_checked(s, id, &o, &text, nullptr) != 0) {
+        return (struct traits){};
+    }
+    return (struct traits){digest_of_key(o.key, o.key_len),
+                           replaces_nothing(s, &o)};
 }
 
 /* ---- what has left since the cursor was saved ---- */
 
-void spool_note_leaving(struct spool *s, const struct index_entry *e,
-                        bool given_up)
+static void set_bit(uint8_t *bits, uint32_t hash)
 {
-    struct spool_unsaved *u = &s->unsaved;
+    bits[hash / 8 % SPOOL_LEFT_BYTES] |= (uint8_t)(1u << hash % 8);
+}
 
-    u->hashes[e->hash / 8 % SPOOL_LEFT_BYTES] |= (uint8_t)(1u << e->hash % 8);
-    if (given_up && (u->given_up == 0 || e->id < u->given_up)) {
-        u->given_up = e->id;
-    }
+static bool has_bit(const uint8_t *bits, uint32_t hash)
+{
+    return (bits[hash / 8 % SPOOL_LEFT_BYTES] >> hash % 8 & 1) != 0;
 }
 
 static bool has_left(const struct spool *s, uint32_t hash)
 {
-    return (s->unsaved.hashes[hash / 8 % SPOOL_LEFT_BYTES] >> hash % 8 & 1) !=
-           0;
+    return has_bit(s->unsaved.hashes, hash);
+}
+
+void spool_note_leaving(struct spool *s, const struct index_entry *e,
+                        bool given_up)
+{
+    const struct index_entry *newest =
+        spool_index_find(s->index, e->hash, UINT64_MAX);
+    struct spool_unsaved *u = &s->unsaved;
+    uint64_t *last = &s->newest_given_up[e->class_id];
+
+    set_bit(u->hashes, e->hash);
+    if (newest != nullptr && newest->id > e->id) {
+        set_bit(u->followed, e->hash);
+    }
+    if (given_up) {
+        u->given_up =
+            u->given_up == 0 ? e->id : smaller_u64(u->given_up, e->id);
+        *last = larger_u64(*last, e->id);
+    }
+}
+
+void spool_note_coming(struct spool *s, uint32_t hash)
+{
+    if (has_left(s, hash)) {
+        set_bit(s->unsaved.followed, hash);
+    }
 }
 
 bool spool_is_first(struct spool *s, uint32_t hash)
@@ -105,29 +150,65 @@ bool spool_is_first(struct spool *s, uint32_t hash)
 
 /* ---- reading notes ---- */
 
-static bool may_have_key(struct spool *s, uint64_t id, uint32_t noted)
+static void set_unsure(struct spool *s, struct index_entry *e, bool unsure)
 {
-    uint32_t own = digest_of_object(s, id);
-
-    return own == noted || own == 0 || noted == 0;
+    /* One that the store cannot open stays stranded for that reason. */
+    if (unsure == e->unsure || e->stranded != e->unsure) {
+        return;
+    }
+    if (unsure) {
+        spool_refuse(s, e->id, SPOOL_UNSURE);
+        s->unsure_count++;
+    } else {
+        CHECK(s->refused[e->class_id].count > 0); /* it was counted there */
+        s->refused[e->class_id].count--;
+        s->unsure_count--;
+        e->refusal = 0;
+    }
+    e->unsure = e->stranded = e->resting = unsure;
 }
 
-static void apply_note(struct spool *s, const uint8_t *note)
+static bool is_kept(const struct spool *s, const struct index_entry *e)
 {
-    uint64_t id = load_u64(note + 8);
-    const struct index_entry *e;
+    return e->outdated || e->id < s->cursor.unsure_end;
+}
 
-    while ((e = spool_index_find(s->index, load_u32(note + 4), id)) !=
-           nullptr) {
-        id = e->id;
-        if (is_plain(e) && id >= s->cursor.unsure_end &&
-            may_have_key(s, id, load_u32(note + 16))) {
-            log_line(LOG_ERROR,
-                     "dropped an object that could not be read until a newer "
-                     "one of its key was sent",
-                     "id", DECIMAL(id), nullptr);
-            spool_drop(s, id, SPOOL_DAMAGED);
+/* @e is older than the noted object, whose key has @digest. */
+static void overtake(struct spool *s, struct index_entry *e, uint32_t digest,
+                     enum note_kind kind)
+{
+    struct traits own = traits_of(s, e->id);
+
+    if (own.replaces_nothing ||
+        (own.digest != digest && own.digest != 0 && digest != 0)) {
+        return;
+    }
+    if (kind == NOTE_KEEPS || own.digest != digest || digest == 0) {
+        e->outdated = true;
+        set_unsure(s, e, true);
+        return;
+    }
+    log_line(LOG_ERROR,
+             "dropped an object that could not be read until a newer "
+             "one of its key was sent",
+             "id", DECIMAL(e->id), nullptr);
+    spool_drop(s, e->id, SPOOL_DAMAGED);
+}
+
+static void apply_note(struct spool *s, const uint8_t *note,
+                       enum note_kind kind)
+{
+    struct index_entry *e =
+        spool_index_find(s->index, load_u32(note + 4), load_u64(note + 8));
+
+    while (e != nullptr) {
+        const struct index_entry *older = spool_index_older(s->index, e);
+        uint64_t next = older != nullptr ? older->id : 0;
+
+        if (is_plain(e) && !is_kept(s, e)) {
+            overtake(s, e, load_u32(note + 16), kind);
         }
+        e = spool_index_get(s->index, next);
     }
 }
 
@@ -139,8 +220,10 @@ static bool apply_notes(struct spool *s, const uint8_t *notes, size_t len)
     bool sound = true;
 
     for (const uint8_t *p = notes; p + NOTE <= notes + len; p += NOTE) {
-        if (load_u32(p) == crc32c(0, p + 4, NOTE - 4)) {
-            apply_note(s, p);
+        if (load_u32(p) == crc32c(NOTE_REPLACES, p + 4, NOTE - 4)) {
+            apply_note(s, p, NOTE_REPLACES);
+        } else if (load_u32(p) == crc32c(NOTE_KEEPS, p + 4, NOTE - 4)) {
+            apply_note(s, p, NOTE_KEEPS);
         } else {
             sound &= memcmp(p, none, NOTE) == 0;
         }
@@ -185,18 +268,6 @@ static bool apply_file(struct spool *s)
     return whole;
 }
 
-static void set_unsure(struct spool *s, struct index_entry *e, bool unsure)
-{
-    if (unsure) {
-        spool_refuse(s, e->id, SPOOL_UNSURE);
-    } else {
-        CHECK(s->refused[e->class_id].count > 0); /* it was counted there */
-        s->refused[e->class_id].count--;
-        e->refusal = 0;
-    }
-    e->unsure = e->stranded = e->resting = unsure;
-}
-
 void spool_drop_overtaken(struct spool *s, bool knows_hidden_end)
 {
     struct spool_cursor *c = &s->cursor;
@@ -213,12 +284,9 @@ void spool_drop_overtaken(struct spool *s, bool knows_hidden_end)
     }
     end = larger_u64(c->unsure_end, s->notes.unread ? c->hidden_end : 0);
     while ((e = spool_index_walk(s->index, &step)) != nullptr) {
-        bool unsure = is_plain(e) && e->id < end;
-
-        /* One that the store cannot open stays stranded for that reason. */
-        if (unsure != e->unsure && e->stranded == e->unsure) {
-            set_unsure(s, e, unsure);
-        }
+        set_unsure(s, e,
+                   is_plain(e) && (e->id < end || e->outdated) &&
+                       !traits_of(s, e->id).replaces_nothing);
     }
 }
 
@@ -286,15 +354,41 @@ static bool save_notes(struct spool *s, const struct buf *notes)
 }
 
 static void put_note(struct buf *notes, uint32_t hash, uint64_t id,
-                     uint32_t digest)
+                     struct traits newer)
 {
+    enum note_kind kind = newer.replaces_nothing ? NOTE_KEEPS : NOTE_REPLACES;
     uint8_t note[NOTE];
 
     store_u32(note + 4, hash);
     store_u64(note + 8, id);
-    store_u32(note + 16, digest);
-    store_u32(note, crc32c(0, note + 4, NOTE - 4));
+    store_u32(note + 16, newer.digest);
+    store_u32(note, crc32c(kind, note + 4, NOTE - 4));
     buf_append(notes, note, sizeof note);
+}
+
+void spool_note_superseded(struct spool *s)
+{
+    [[gnu::cleanup(buf_free)]] struct buf notes = {0};
+    const struct index_entry *e;
+    uint32_t step = 0;
+
+    while ((e = spool_index_walk(s->index, &step)) != nullptr) {
+        const struct index_entry *older = spool_index_older(s->index, e);
+
+        if (older != nullptr && older->id >= s->cursor.unsure_end &&
+            spool_index_find(s->index, e->hash, UINT64_MAX) == e) {
+            put_note(&notes, e->hash, e->id,
+                     (struct traits){.replaces_nothing = true});
+        }
+    }
+    if (notes.len == 0) {
+        return;
+    }
+    s->cursor.hidden_end = s->next_id; /* The notes stay for so long. */
+    if (!save_notes(s, &notes)) {
+        s->cursor.unsure_end = s->next_id;
+        spool_drop_overtaken(s, true);
+    }
 }
 
 void spool_notes_remove(struct spool *s)
@@ -310,8 +404,14 @@ void spool_notes_remove(struct spool *s)
 
 bool spool_needs_notes(const struct spool *s)
 {
-    return s->notes.exist && (s->doubt.seen != nullptr || s->notes.unread ||
-                              s->unsaved.given_up != 0);
+    return s->unsure_count > 0 ||
+           (s->notes.exist && (s->doubt.seen != nullptr || s->notes.unread ||
+                               s->unsaved.given_up != 0));
+}
+
+bool spool_stays_unsure(const struct spool *s)
+{
+    return s->unsure_count > 0 && !s->notes.unread;
 }
 
 /* ---- sending ---- */
@@ -342,7 +442,7 @@ static enum need need_of_key(struct spool *s, const struct index_entry *e)
         if (e->stranded && !e->unsure) {
             return hidden ? NEED_PATIENCE : NEED_NOTHING;
         }
-        held |= e->id >= s->cursor.unsure_end;
+        held |= !is_kept(s, e);
     }
     return hidden || held ? NEED_NOTE : NEED_NOTHING;
 }
@@ -358,25 +458,15 @@ static enum need need_of(struct spool *s, uint64_t id)
     }
     need = need_of_key(s, e);
     /* A start would take a delivered version behind a note for a lost one. */
-    unsaved = has_left(s, e->hash) &&
-              (need == NEED_NOTE ||
-               (s->unsaved.given_up != 0 && s->unsaved.given_up < id));
+    unsaved =
+        has_left(s, e->hash) &&
+        (need == NEED_NOTE ||
+         (s->options.stores_repeats && has_bit(s->unsaved.followed, e->hash)) ||
+         (s->unsaved.given_up != 0 && s->unsaved.given_up < id));
     if ((need == NEED_NOTHING && !unsaved) || was_first(s, e)) {
         return NEED_NOTHING;
     }
     return unsaved ? NEED_CURSOR : need;
-}
-
-/* A store that cannot recognize a repeat should not get the older version again
- * at all. If the disk fails, a start repeats both in their order. */
-static void save_if_repeated(struct spool *s, uint64_t id)
-{
-    const struct index_entry *e = spool_index_get(s->index, id);
-
-    if (s->options.stores_repeats && e != nullptr && is_plain(e) &&
-        has_left(s, e->hash) && !was_first(s, e)) {
-        (void)spool_save(s, nullptr);
-    }
 }
 
 bool spool_must_wait(struct spool *s, uint64_t id)
@@ -390,16 +480,14 @@ bool spool_note_sending(struct spool *s, const uint64_t *ids, size_t count,
     [[gnu::cleanup(buf_free)]] struct buf notes = {0};
 
     for (size_t i = 0; i < count; i++) {
-        enum need need;
+        enum need need = need_of(s, ids[i]);
 
-        save_if_repeated(s, ids[i]);
-        need = need_of(s, ids[i]);
         if (need == NEED_CURSOR && spool_save(s, nullptr) == 0) {
             need = need_of(s, ids[i]);
         }
         if (need == NEED_NOTE && may_note) {
             put_note(&notes, spool_index_get(s->index, ids[i])->hash, ids[i],
-                     digest_of_object(s, ids[i]));
+                     traits_of(s, ids[i]));
         } else if (need != NEED_NOTHING) {
             return false;
         }
@@ -418,28 +506,38 @@ bool spool_note_sending(struct spool *s, const uint64_t *ids, size_t count,
     return true;
 }
 
-bool spool_note_file(struct spool *s, const char *key, size_t len,
+bool spool_note_file(struct spool *s, const struct spool_object *file,
                      bool may_note)
 {
     [[gnu::cleanup(buf_free)]] struct buf notes = {0};
-    uint32_t hash = spool_hash(key, len);
-    const struct index_entry *e = spool_index_find(s->index, hash, UINT64_MAX);
+    const struct traits traits = {digest_of_key(file->key, file->key_len),
+                                  replaces_nothing(s, file)};
+    uint32_t hash = spool_hash(file->key, file->key_len);
     bool may_return = s->options.stores_repeats || s->unsaved.given_up != 0;
+    const struct index_entry *e;
     uint64_t gap;
 
     /* An id without a record shows a start that has lost the cursor that the
-     * older records may be out of date. */
+     * older records may be out of date. For a cluster, the file has one. */
     if (s->options.stores_repeats) {
         (void)spool_take_id(s, &gap, nullptr);
     }
-    if (has_left(s, hash) && spool_save(s, nullptr) != 0 && may_return) {
+    /* Where an older version was delivered, such a file finds its key taken. */
+    if (spool_witness_save(s, nullptr) != 0 && !traits.replaces_nothing) {
         return false;
     }
+    if (has_left(s, hash)) {
+        (void)spool_save(s, nullptr); /* It forgets the hash if it succeeds. */
+    }
+    if (has_left(s, hash) && may_return) {
+        return false;
+    }
+    e = spool_index_find(s->index, hash, UINT64_MAX);
     /* A held object of the key may be newer than the file. */
     if (e != nullptr ? !e->unsure || !s->notes.unread
                      : s->doubt.seen == nullptr) {
         return true;
     }
-    put_note(&notes, hash, s->cursor.hidden_end, digest_of_key(key, len));
+    put_note(&notes, hash, s->cursor.hidden_end, traits);
     return may_note && save_notes(s, &notes);
 }

@@ -240,11 +240,13 @@ static void put_list(struct spool *s, const struct spool_cursor *cursor,
     end_page(out, at, cursor->next_id - 1, SPOOL_BLOCK);
 }
 
-/* Returns true if the cursor alone might let a start hold an object again. */
-static bool omits_some(const struct spool *s, const struct spool_cursor *cursor)
+/* Returns true if the cursor alone might let a start hold an object again. The
+ * @newest of each class stands for the others. */
+static bool omits_some(const uint64_t *newest,
+                       const struct spool_cursor *cursor)
 {
     for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
-        if (s->newest_left[c] > cursor->class_done[c]) {
+        if (newest[c] > cursor->class_done[c]) {
             return true;
         }
     }
@@ -282,16 +284,22 @@ static int erase_early_lists(struct spool *s, struct err *err)
     return 0;
 }
 
-static int write_list(struct spool *s, const struct spool_cursor *cursor,
-                      bool must_be_whole, struct err *err)
+static int write_list(struct spool *s, struct spool_cursor *cursor,
+                      struct err *err)
 {
+    bool must_be_whole = cursor->needs_list && s->options.stores_repeats;
     struct buf b = {0};
     int code;
 
     put_list(s, cursor, &b);
     s->list_pages = (b.len + PAGE - 1) / PAGE;
     code = make_room(s, &s->list_pages, must_be_whole ? err : NULL);
-    code = must_be_whole ? code : 0;
+    if (code != 0 && !must_be_whole) {
+        /* The keys concerned wait, unless an earlier list has let them go. */
+        s->list_short = cursor->needs_list;
+        cursor->needs_list &= s->cursor.needs_list;
+        code = 0;
+    }
     for (size_t i = 0; code == 0 && i < s->list_pages; i++) {
         size_t len = (size_t)smaller_u64(b.len - i * PAGE, PAGE);
 
@@ -307,27 +315,31 @@ static int write_list(struct spool *s, const struct spool_cursor *cursor,
 int spool_list_save(struct spool *s, struct spool_cursor *cursor,
                     struct err *err)
 {
-    bool omits = omits_some(s, cursor);
+    bool omits = omits_some(s->newest_left, cursor);
     int code = erase_early_lists(s, err);
 
+    cursor->needs_list = s->options.stores_repeats
+                             ? omits
+                             : omits_some(s->newest_given_up, cursor);
     /* The list is then the only record. If it is lost, the marks of the classes
      * alone could omit a newer version, and leave the older one. */
-    cursor->needs_list = omits && s->options.stores_repeats;
-    for (uint8_t c = 0; cursor->needs_list && c < SPOOL_CLASSES; c++) {
+    for (uint8_t c = 0; omits && s->options.stores_repeats && c < SPOOL_CLASSES;
+         c++) {
         cursor->class_done[c] = cursor->done;
     }
     /* Each object can become a run of its own when the disk is already full. */
-    if (code == 0 && s->options.stores_repeats) {
+    if (code == 0 && (s->options.stores_repeats || spool_sheds(s))) {
         size_t pages = spool_index_count(s->index) / PAGE_RUNS + 1;
 
         (void)make_room(s, &pages, NULL);
     }
     s->list_pages = 0;
+    s->list_short = false;
     if (code != 0 ||
         (!omits && spool_refused_count(s) == 0 && s->doubt.seen == NULL)) {
         return code;
     }
-    return write_list(s, cursor, cursor->needs_list, err);
+    return write_list(s, cursor, err);
 }
 
 size_t spool_list_pages(const struct spool *s)
@@ -368,6 +380,9 @@ static void apply_gap(struct spool *s, uint64_t id, uint64_t through)
              * that the next list overwrites. */
             s->newest_left[e->class_id] =
                 larger_u64(s->newest_left[e->class_id], id);
+            if (s->cursor.needs_list) {
+                s->newest_given_up[e->class_id] = s->newest_left[e->class_id];
+            }
             spool_index_remove(s->index, id);
         }
     }
@@ -420,7 +435,9 @@ bool spool_list_load(struct spool *s)
             s->early_pages[i & 1] = i / 2 + 1;
         } else if (unbroken[i & 1] != 0 || !s->options.stores_repeats) {
             apply_page(s, p, len, i < 2);
-            whole |= unbroken[i & 1] == s->cursor.generation &&
+            /* Nothing was sent in reliance on one copy alone. */
+            whole |= unbroken[i & 1] != 0 &&
+                     unbroken[i & 1] + 1 >= s->cursor.generation &&
                      load_u64(p + 16) + 1 == s->cursor.next_id;
         }
         s->next_id = larger_u64(s->next_id, load_u64(p + 16) + 1);

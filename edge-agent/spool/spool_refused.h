@@ -14,9 +14,9 @@
  * not rely on that. A cursor that needs its list is then not saved without the
  * whole of it, so room for the longest one is made as objects arrive. And a
  * save writes both slots and both lists before the segment of an object that
- * has left can be reused, so that any one of them may be damaged. If more
- * are, a start repeats only the objects that no missing record follows. The
- * others are unsure (spool_overtaken.c).
+ * has left can be reused, so that any one of them may be damaged. With a
+ * cluster, only an object that was given up needs the list and both slots. If
+ * both copies are damaged, some objects are unsure (spool_overtaken.c).
  *
  * A list has as many pages as it needs. Page N stands at
  * 8192 + 32768 * (2 * N + generation % 2) in the cursor's file:

@@ -54,7 +54,7 @@ static bool suits_better(const struct spool *s, const struct spool_slot *a,
     if (reluctance(a) != reluctance(b)) {
         return reluctance(a) < reluctance(b);
     }
-    return s->options.stores_repeats && a->sequence < b->sequence;
+    return spool_fears_repeats(s) && a->sequence < b->sequence;
 }
 
 /* Returns the first of the free slots that suit best. */

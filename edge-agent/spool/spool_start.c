@@ -542,21 +542,27 @@ static void count_missing(struct spool *s, const struct scan *scan)
     s->doubt.missing = missing;
 }
 
-/* A store that cannot recognize a repeat must get an object again only with all
- * that were sent after it. So if the record of what is done is lost or out of
- * date, the objects before an id without a record are unsure. */
-static void load_lists(struct spool *s, const struct scan *scan)
+/* Returns true if the record of what is done is lost or out of date, and the
+ * store might take an object again. Then the objects before an id without a
+ * record are unsure, because that may have been a newer version. */
+static bool load_lists(struct spool *s, const struct scan *scan)
 {
     struct spool_cursor *c = &s->cursor;
     bool has_list = spool_list_load(s);
-    bool is_lost = c->generation == 0 || (c->needs_list && !has_list) ||
-                   (c->guarded && s->sequence > c->sequence_max);
+    bool is_stale = s->options.stores_repeats && c->guarded &&
+                    s->sequence > c->sequence_max;
+    bool is_lost =
+        spool_fears_repeats(s) &&
+        (c->generation == 0 || (c->needs_list && !has_list) || is_stale);
 
-    if (is_lost && s->options.stores_repeats) {
-        c->unsure_end = larger_u64(
-            c->unsure_end, scan->headless ? s->next_id : spool_hidden_end(s));
+    if (is_lost) {
+        c->unsure_end =
+            larger_u64(c->unsure_end, scan->headless || s->witness.unread
+                                          ? s->next_id
+                                          : spool_hidden_end(s));
     }
     c->sequence_max = larger_u64(c->sequence_max, s->sequence);
+    return is_lost;
 }
 
 /* No id that a flaw may hide is used again. */
@@ -609,6 +615,7 @@ int spool_start(struct spool *s, struct err *err)
     size_t count = 0;
     struct scan scan = {0};
     uint32_t files = 0;
+    bool is_lost = false;
     int code = load_cursor(s, &scan, err);
 
     if (code == 0) {
@@ -638,8 +645,10 @@ int spool_start(struct spool *s, struct err *err)
         spool_index_sort(s->index, prefer, s);
     }
     if (code == 0) {
+        spool_witness_load(s);
+        s->next_id = larger_u64(s->next_id, s->witness.next_id);
         spool_doubt_prepare(s);
-        load_lists(s, &scan);
+        is_lost = load_lists(s, &scan);
     }
     if (code == 0 && s->cursor.more) {
         count_missing(s, &scan);
@@ -652,6 +661,9 @@ int spool_start(struct spool *s, struct err *err)
         adopt_all(s);
         spool_doubt_begin(s);
         spool_drop_overtaken(s, s->cursor.guarded && !scan.cursor_lost);
+    }
+    if (code == 0 && is_lost && !s->options.look_only) {
+        spool_note_superseded(s);
     }
     if (scan.cursor_lost) {
         s->cursor.floor_max = s->next_id;

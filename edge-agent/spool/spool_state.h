@@ -79,7 +79,14 @@ struct spool_doubt {
  */
 struct spool_unsaved {
     uint8_t hashes[SPOOL_LEFT_BYTES]; /* a bit for each */
+    uint8_t followed[SPOOL_LEFT_BYTES]; /* those that a newer object has, too */
     uint64_t given_up; /* the lowest id that was not delivered, or 0 */
+};
+
+/* What a start finds in the file of spool_witness.c. */
+struct spool_witness {
+    bool exists, unread;
+    uint64_t next_id;
 };
 
 /* The notes on objects that were sent (spool_overtaken.c). */
@@ -149,6 +156,8 @@ struct spool {
     struct spool_doubt doubt;
     struct spool_notes notes;
     struct spool_unsaved unsaved;
+    struct spool_witness witness;
+    size_t unsure_count;
     uint64_t
         again_ms; /* when spool_doubt_tick is due; 0 before its first call */
     size_t misread_count;
@@ -159,6 +168,8 @@ struct spool {
     uint64_t next_id;
     /* The highest id of each class that has left since the start. */
     uint64_t newest_left[SPOOL_INDEX_CLASSES];
+    uint64_t newest_given_up[SPOOL_INDEX_CLASSES]; /* among those */
+    bool list_short; /* the last list had no room to tell of such an object */
     size_t
         early_pages[2]; /* of each list; the start found no cursor for them */
     size_t list_pages;
@@ -226,6 +237,8 @@ uint64_t spool_hidden_end(const struct spool *s);
 /* spool_overtaken.c */
 void spool_note_leaving(struct spool *s, const struct index_entry *e,
                         bool given_up);
+/* Call this for each object that has become durable. */
+void spool_note_coming(struct spool *s, uint32_t hash);
 /* Returns true if a new object of @hash gets SPOOL_FLAG_FIRST. */
 bool spool_is_first(struct spool *s, uint32_t hash);
 /* Removes the notes if they are of no more use. */
@@ -233,6 +246,20 @@ void spool_notes_remove(struct spool *s);
 /* Applies the notes, and decides which objects are unsure. Call this when
  * hidden objects may have come to light. */
 void spool_drop_overtaken(struct spool *s, bool knows_hidden_end);
+
+/* For a start that has lost the record of what is done: makes the objects
+ * unsure that a newer one of their key follows. */
+void spool_note_superseded(struct spool *s);
+
+/* spool_witness.c */
+void spool_witness_load(struct spool *s);
+/* Returns true if the store might take an object that a start holds again. */
+bool spool_fears_repeats(const struct spool *s);
+/* Returns false if the file is needed, and cannot be made. */
+[[nodiscard]] bool spool_witness_create(struct spool *s);
+/* Call this before the newest ids can lose their records, or if they have none.
+ */
+[[nodiscard]] int spool_witness_save(struct spool *s, struct err *err);
 
 /* spool_lane.c */
 /* For a start that found a damaged cursor: takes the wholes that only the lost
@@ -253,7 +280,7 @@ const struct index_entry *spool_refused_oldest(struct spool *s,
 int spool_list_save(struct spool *s, struct spool_cursor *cursor,
                     struct err *err);
 /* For a start: removes from the sorted index what the lists show to be done.
- * Returns true if the cursor's own list was read to its end. */
+ * Returns true if the cursor's list, or its twin, was read to its end. */
 bool spool_list_load(struct spool *s);
 
 /* spool_move.c */

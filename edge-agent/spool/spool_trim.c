@@ -24,6 +24,10 @@ static int release_segments(struct spool *s, struct err *err)
 {
     int code = spool_end_segment(s, err);
 
+    if (code != 0) {
+        return code;
+    }
+    code = spool_witness_save(s, err);
     for (int i = 0; i < 2 && code == 0; i++) {
         s->cursor.sequence = 0;
         s->cursor_moved = true;

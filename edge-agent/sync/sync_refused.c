@@ -31,8 +31,8 @@
 /* A smaller object costs little more than a request of its own. */
 #define ANNOUNCE_BYTES 2048
 
-#define MUST_WAIT                                                      \
-    "an older version may be in an unreadable part of the spool, and " \
+#define MUST_WAIT                               \
+    "the spool may have an older version, and " \
     "the device cannot record that it sends a newer one"
 
 static void plan_probe(struct sync_aside *a)
@@ -164,8 +164,7 @@ int sync_note_sending(void *flight, struct err *err)
         return code;
     }
     if (l != nullptr && l->id == FILE_ID && l->step == CREATE &&
-        !spool_note_file(s->spool, l->file.key, l->file.key_len,
-                         !sync_update_is_on_trial(s))) {
+        !spool_note_file(s->spool, &l->file, !sync_update_is_on_trial(s))) {
         return err_set(err, ERR_IO, MUST_WAIT);
     }
     return 0;

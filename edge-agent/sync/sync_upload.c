@@ -18,6 +18,7 @@
 #include "crypto/seal/seal.h"
 #include "edge-agent/link/reserve.h"
 #include "edge-agent/link/small_file.h"
+#include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_reference.h"
 #include "fleet/sealed_to.h"
 
@@ -215,13 +216,12 @@ void sync_upload_number(struct sync *s)
 static uint64_t trailing_floor(const struct sync *s, uint64_t id)
 {
     const uint64_t distance = SYNC_WINDOW / 2;
+    bool has_stranded = spool_stays_unsure(s->spool);
 
-    for (size_t i = 0; id > distance && i < s->id.held.count; i++) {
-        if (s->id.held.items[i].stranded) {
-            return id - distance;
-        }
+    for (size_t i = 0; i < s->id.held.count; i++) {
+        has_stranded |= s->id.held.items[i].stranded;
     }
-    return 0;
+    return has_stranded && id > distance ? id - distance : 0;
 }
 
 uint64_t sync_upload_floor_max(const struct sync *s)

@@ -21,6 +21,7 @@
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "edge-agent/spool/spool.h"
+#include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_index.h"
 
 #define SECTOR 512
@@ -44,7 +45,7 @@ struct sim_file {
 };
 
 struct sim {
-    struct sim_file files[FILES + 1]; /* the notes come last */
+    struct sim_file files[FILES + 2]; /* the notes and the witness come last */
     uint64_t random;
     long calls, cut_at, fail_at;
     long footers; /* to be written until the power is cut, unsynced; or -1 */
@@ -73,10 +74,11 @@ static inline int sim_call(struct sim *m, struct err *err)
 
 static inline uint32_t sim_place(uint32_t number)
 {
-    assert_true(number < FILES || number >= SPOOL_NOTES_FILE);
-    return number == SPOOL_NOTES_FILE    ? FILES
-           : number == SPOOL_CURSOR_FILE ? FILES - 1
-                                         : number;
+    assert_true(number < FILES || number >= SPOOL_WITNESS_FILE);
+    return number == SPOOL_NOTES_FILE     ? FILES
+           : number == SPOOL_WITNESS_FILE ? FILES + 1
+           : number == SPOOL_CURSOR_FILE  ? FILES - 1
+                                          : number;
 }
 
 static inline int sim_open(void *data, uint32_t number, bool create, int *file,
@@ -159,7 +161,7 @@ static inline int sim_write(void *data, int file, uint64_t at, const void *p,
     if (m->read_only) {
         return err_set(err, ERR_READ_ONLY, "read-only");
     }
-    for (int i = 0; i <= FILES; i++) {
+    for (int i = 0; i < FILES + 2; i++) {
         all += m->files[i].size;
     }
     if (m->size_max > 0 && at + len > f->size && all + len > m->size_max) {
@@ -201,7 +203,7 @@ static inline int sim_sync_dir(void *data, struct err *err)
     struct sim *m = data;
     int code = sim_call(m, err);
 
-    for (int i = 0; code == 0 && i <= FILES; i++) {
+    for (int i = 0; code == 0 && i < FILES + 2; i++) {
         m->files[i].name_safe = m->files[i].exists;
     }
     return code;
@@ -227,7 +229,7 @@ static inline struct sim *sim_new(uint64_t seed)
 
     m->random = seed * 0x9e3779b97f4a7c15ull + 1;
     m->cut_at = m->fail_at = m->footers = -1;
-    for (int i = 0; i <= FILES; i++) {
+    for (int i = 0; i < FILES + 2; i++) {
         m->files[i].now = mem_calloc(1, FILE_SIZE);
         m->files[i].safe = mem_calloc(1, FILE_SIZE);
     }
@@ -236,7 +238,7 @@ static inline struct sim *sim_new(uint64_t seed)
 
 static inline void sim_free(struct sim *m)
 {
-    for (int i = 0; i <= FILES; i++) {
+    for (int i = 0; i < FILES + 2; i++) {
         free(m->files[i].now);
         free(m->files[i].safe);
     }
@@ -246,9 +248,10 @@ static inline void sim_free(struct sim *m)
 /* Each unsynced sector is kept or lost; so are sizes and names. */
 static inline void sim_power_on(struct sim *m)
 {
-    for (int n = 0; n < FILES + m->files[FILES].exists; n++) {
+    for (int n = 0; n < FILES + 2; n++) {
         struct sim_file *f = &m->files[n];
-        unsigned mode = draw(m) % 4; /* all lost, all kept, each by chance */
+        /* all lost, all kept, each by chance */
+        unsigned mode = n < FILES || f->exists ? draw(m) % 4 : 0;
         if (f->exists && !f->name_safe && mode != 1) {
             f->exists = f->name_safe = false;
             f->size = f->safe_size = 0;
@@ -388,6 +391,14 @@ static inline struct spool_object object_of(uint32_t number, char *key)
         .meta = (const uint8_t *)"meta",
         .meta_len = 4,
     };
+}
+
+static inline bool note_file(struct world *w, const char *key, bool may_note)
+{
+    const struct spool_object file = {.key = key,
+                                      .key_len = (uint16_t)strlen(key)};
+
+    return spool_note_file(w->spool, &file, may_note);
 }
 
 static inline int put_parts(struct world *w, uint32_t number, uint64_t *id,

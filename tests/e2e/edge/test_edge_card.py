@@ -17,7 +17,7 @@ from rig.edge.edge_agent import GODWIT, FakeDevice, enroll
 from rig.edge.edge_device import AGE, DENIED, crc32c
 from rig.edge.edge_mqtt import Broker
 from rig.edge.edge_parcels import Post, signed
-from rig.edge.edge_updates import Owner
+from rig.edge.edge_updates import Offering, Owner
 from rig.edge.failing_card import FailingCard
 from rig.edge.skip_clock import SkipClock
 
@@ -378,6 +378,48 @@ def test_without_a_note_only_a_repeated_key_waits(device, size):
     device.flush()
     assert device.stored() == sent and len(device.gateway.objects["inbox/002"]) == 2
     assert device.status()["damaged_objects"] == 0
+
+
+def test_an_update_waits_while_notes_are_needed(device, tmp_path):
+    owner, program = Owner(tmp_path), b"#!/bin/sh\nexit 3\n"
+    flags = "--update-key", owner.public, "--report", "1s", "--idle-report", "1s"
+    sent = fill(device, 5, 60 * KIB) | {"inbox/002": b"newer"}
+    device.card.fail("unreadable", "segment-00000")
+    device.restart(*flags)
+    device.put("inbox/002", b"newer")
+    device.wait(lambda: "inbox/002" in device.gateway.objects)
+    offering = Offering(device.gateway, owner.line(program, "2"), program)
+    device.wait(lambda: offering.offsets)
+    reports = len(device.gateway.reports)
+    device.wait(lambda: len(device.gateway.reports) >= reports + 2)
+    assert "to start an update" not in device.text()
+    device.stop()
+    device.card.mend()
+    device.start(wait=False)
+    device.wait(lambda: "exited with status 3" in device.text() and len(device.gateway.objects) == 5)
+    assert device.stored() == sent
+
+
+def test_a_hidden_file_is_delivered_after_a_later_one_of_its_name(device, tmp_path):
+    (folder := tmp_path / "clips").mkdir()
+    watch = "--watch", str(folder)
+
+    def record(body):
+        (tmp_path / "clip").write_bytes(body)
+        (tmp_path / "clip").rename(folder / "clip")
+        device.wait(lambda: not (folder / "clip").exists())
+    device.restart(*watch, *NOWHERE)
+    record(b"first")
+    device.stop()
+    device.card.fail("unreadable", "segment-00000")
+    device.restart(*watch)
+    record(b"second")
+    device.wait(lambda: device.gateway.objects)
+    device.card.mend()
+    device.restart(*watch)
+    device.flush()
+    versions, = device.gateway.objects.values()  # This gateway ignores conditions.
+    assert [device.open(version[1]) for version in versions] == [b"second", b"first"]
 
 
 def test_a_hidden_object_is_not_overtaken_by_one_that_found_no_connection(device):

@@ -232,7 +232,7 @@ def test_a_restart_brings_no_older_version_back(tmp_path, odd, monkeypatch, goes
         pytest.skip(LAST.why_not())
     agent = S3Agent(tmp_path, odd, "box", ("A", "S"), "--hours", util.distant_hours())
     try:
-        assert len(agent.spool()) == 72 << 10  # The cursor has room for its lists before the disk can be full.
+        assert len(agent.spool()) == 76 << 10  # The lists and the witness have their room before the disk can be full.
         agent.give("waits", b"")
         agent.give("state", b"old")
         agent.give("state", b"urgent", x_godwit_class="9")

@@ -275,7 +275,7 @@ static void without_a_note_only_the_first_of_a_key_is_sent(void **)
         fault = (struct fault){UNREADABLE, 0, 0};
         start();
         assert_false(spool_note_sending(w->spool, &newer, 1, i < 2));
-        assert_false(spool_note_file(w->spool, "obj/3", 5, i < 2));
+        assert_false(note_file(w, "obj/3", i < 2));
         assert_true(spool_must_wait(w->spool, newer));
         assert_true(spool_note_sending(w->spool, &first, 1, i < 2));
         fault.kind = SOUND;
@@ -353,7 +353,7 @@ static void a_file_that_bypasses_the_spool_is_noted(void **state)
 
     (void)state;
     spool_drop(w->spool, id, SPOOL_SHED);
-    assert_true(spool_note_file(w->spool, "obj/2", 5, true));
+    assert_true(note_file(w, "obj/2", true));
     end_without_that_version(start);
 }
 

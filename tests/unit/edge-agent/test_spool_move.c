@@ -103,8 +103,9 @@ static void every_alarm_is_kept_and_the_spool_stays_full(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct world *w = world_new(1, SPOOL_LOWEST, 8);
+        /* The cursor and its lists take 18 blocks. */
         w->sim->size_max =
-            rows[i].disk_segments * (SPOOL_SEGMENT + SPOOL_BLOCK);
+            rows[i].disk_segments * (SPOOL_SEGMENT + 4 * SPOOL_BLOCK);
         assert_in_range(overflow(w, rows[i].round, (uint8_t)rows[i].reserved),
                         rows[i].fewest, 20000);
         assert_true(status_of(w).segments <= 8);

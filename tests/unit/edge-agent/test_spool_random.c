@@ -14,7 +14,6 @@
 #include <cmocka.h>
 
 #include "base/log.h"
-#include "base/number.h"
 #include "edge-agent/spool/spool_doubt.h"
 #include "tests/lib/spool_world.h"
 #include "tests/lib/sweep.h"
@@ -35,11 +34,9 @@ static struct history {
     uint8_t coming;        /* the class of the object that is put */
     bool shed_in[FILES];   /* the segments that it has cost readings in */
     uint64_t stored[KEYS]; /* the id that the store has for each key */
-    uint64_t newest[KEYS]; /* that it has received, and that was not shed */
     uint64_t received[STEPS * 4];
     size_t received_count;
     unsigned sheds;
-    bool may_repeat; /* the cursor has failed, so a start may go back */
 } h;
 
 #define EXPECT(condition)                                          \
@@ -69,9 +66,6 @@ static void on_shed(void *, const struct spool_object *o, const char *)
     EXPECT(e->class_id <= h.coming);
     h.shed_in[e->slot] |= !e->parts;
     h.sheds++;
-    for (unsigned key = 0; key < KEYS; key++) {
-        h.newest[key] = h.newest[key] == o->id ? 0 : h.newest[key];
-    }
 }
 
 /* A fault passes before it has cost an object. */
@@ -102,13 +96,10 @@ static void tick(void)
 
 static void break_a_file(void)
 {
-    static const int files[] = {0, 1, 2, 3, FILES - 1, FILES};
+    static const int files[] = {0, 1, 2, 3, FILES - 1, FILES, FILES + 1};
     bool whole = below(2) == 0;
 
-    h.bad_file = files[below(6)];
-    /* Without any cursor, a cluster can get an object that was given up. */
-    whole &= h.bad_file != FILES - 1 || h.options.stores_repeats;
-    h.may_repeat |= h.bad_file == FILES - 1;
+    h.bad_file = files[below(7)];
     h.bad_from = whole ? 0 : below(3) * SPOOL_BLOCK;
     h.bad_to = whole ? FILE_SIZE : h.bad_from + SPOOL_BLOCK;
     h.bad_readings = 0;
@@ -181,10 +172,8 @@ static void receive(unsigned key, uint64_t id)
         EXPECT(id > h.stored[key]);
         h.received[h.received_count++] = id;
     }
-    h.may_repeat |= h.sim->read_only;
-    EXPECT(id >= h.stored[key] || h.may_repeat);
+    EXPECT(id >= h.stored[key]);
     h.stored[key] = id;
-    h.newest[key] = larger_u64(h.newest[key], id);
 }
 
 /* Sends @id as the plan of deliveries would. */
@@ -264,11 +253,6 @@ static void play(uint64_t seed, bool stores_repeats)
     h.sim->read_only = false;
     start();
     send_some(100);
-    /* Repeats must end with the newest version, unless that is set aside. */
-    for (unsigned key = 0; key < KEYS; key++) {
-        EXPECT(h.stored[key] >= h.newest[key] ||
-               spool_index_get(spool_held(h.spool), h.newest[key]) != nullptr);
-    }
     spool_close(h.spool);
     sim_free(h.sim);
 }

@@ -347,7 +347,7 @@ static void both_damaged_copies_bring_no_version_back(void **)
         for (int start = 0; start < 2; start++) {
             reopen(w);
             assert_true(holds(w, 1));
-            assert_int_equal(may_send(w, 2), !reused);
+            assert_true(holds(w, 2) && !may_send(w, 2));
             assert_true(may_send(w, reused ? 4 : 3));
         }
         world_free(w);
@@ -360,7 +360,7 @@ static void a_lost_cursor_strands_nothing_in_a_plain_queue(void **)
     struct world *w = world_of_s3(1);
 
     for (uint64_t id = 1; id <= 12; id++) {
-        assert_int_equal(put_small(w, 5), 0);
+        assert_int_equal(put(w, w->next++, nullptr), 0);
         assert_int_equal(spool_end_segment(w->spool, nullptr), 0);
         for (uint64_t done = 1; id >= 5 && done < id; done++) {
             spool_drop(w->spool, done, SPOOL_DELIVERED);
@@ -410,7 +410,7 @@ static void no_version_comes_back_after_a_file_that_bypasses_the_spool(
     struct world *w = deliver_past_a_waiting_object(1);
 
     (void)state;
-    assert_true(spool_note_file(w->spool, "b/k", 3, true));
+    assert_true(note_file(w, "b/k", true));
     reopen(w);
     assert_true(!holds(w, 2) && !holds(w, 3));
     world_free(w);
