@@ -151,3 +151,25 @@ char *former_policy_added(const char *bucket, const char *group,
     json_tree_free(of_bucket);
     return added;
 }
+
+char *former_policy_tightened(const char *group, const char *policy)
+{
+    struct json_tree *of_group = json_tree_of(group);
+    struct json_tree *of_device = json_tree_of(policy);
+    const struct json_node *rules = json_at(json_tree_root(of_group), "redact");
+    char *tightened = nullptr;
+
+    /* A document cannot state the default, as it does a group's "refuse". */
+    if (json_first(rules, "json") != nullptr &&
+        json_at(rules, "unreadable") == nullptr &&
+        json_is_text(json_tree_root(of_device), "redact.unreadable", "seal")) {
+        struct json_tree *patch =
+            json_tree_of("{\"redact\":{\"unreadable\":null}}");
+
+        tightened = json_merge(policy, json_tree_root(patch));
+        json_tree_free(patch);
+    }
+    json_tree_free(of_device);
+    json_tree_free(of_group);
+    return tightened;
+}

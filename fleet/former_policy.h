@@ -32,4 +32,8 @@ char *former_policy_patch(const struct json_node *former, const char *document,
 char *former_policy_added(const char *bucket, const char *group,
                           const char *policy);
 
+/* Returns the device's @policy without "unreadable":"seal" if that would let
+ * out members that the policy of its @group holds back; or else NULL. */
+char *former_policy_tightened(const char *group, const char *policy);
+
 #endif

@@ -263,6 +263,13 @@ static int compose(struct round *w, const struct json_node *settings,
     if (rc != 0) {
         return rc;
     }
+    char *tightened =
+        former_policy_tightened(w->group_policy.value, out->policy);
+
+    if (tightened != nullptr) {
+        free(out->policy);
+        out->policy = tightened;
+    }
     out->added = former_policy_added(w->redaction.value, w->group_policy.value,
                                      out->policy);
     return validate_added(out->added, err);

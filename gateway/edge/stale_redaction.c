@@ -31,8 +31,10 @@ static bool lacks_redaction(const char *document,
     char *due = former_policy_added(
         rules != nullptr && rules->redact != nullptr ? rules->redact : "",
         group, policy);
-    bool lacks = strcmp(has, due) != 0;
+    char *tightened = former_policy_tightened(group, policy);
+    bool lacks = strcmp(has, due) != 0 || tightened != nullptr;
 
+    free(tightened);
     free(due);
     free(has);
     free(policy);

@@ -98,6 +98,9 @@ def test_no_policy_of_a_device_hides_the_redaction_of_its_group(store):
     for name, (how, document) in own.items():
         assert "gps" not in edge(store, f"policy {name} {how}", document)
         assert "gps" in redacted(store, name)
+    assert "seal" not in str(policy(store, "lax"))
+    edge(store, "policy --group cabs --merge", {"redact": {"unreadable": "seal"}})
+    assert policy(store, "lax")["redact"]["unreadable"] == "seal"
     edge(store, "policy --group cabs --merge", {"redact": {"json": ["gps", "face"], "unreadable": "refuse"}})
     for name in own:
         assert redacted(store, name) - {"plate"} == {"gps", "face", "refuse"}
