@@ -595,42 +595,68 @@ static int add_folder(struct watch *w, const char *data, const char *text,
     return 0;
 }
 
-/* Sets w->modes, and w->question if one of them is undecided. */
-static int choose_modes(struct watch *w, struct err *err)
+/* Sets w->question if the mode of a folder is undecided. */
+static void ask_for_modes(struct watch *w)
 {
-    const struct config_list *texts = &w->config->watch;
-    const size_t count = (size_t)smaller_u64(texts->count, WATCH_DIRS_MAX);
-    const char *dirs[WATCH_DIRS_MAX] = {};
     struct buf undecided = {};
-    int code;
 
-    for (size_t i = 0; i < count; i++) {
-        dirs[i] = watch_name_dir(texts->items[i]);
-    }
-    code = watch_modes_settle(w->config, dirs, count, w->modes, err);
-    for (size_t i = 0; code == 0 && i < count; i++) {
+    for (size_t i = 0; i < WATCH_DIRS_MAX; i++) {
         if (w->modes[i] == WATCH_MODE_UNDECIDED) {
             buf_printf(&undecided, "%s%s", undecided.len > 0 ? ", " : "",
-                       dirs[i]);
+                       watch_name_dir(w->config->watch.items[i]));
         }
     }
     if (undecided.len > 0) {
+        free(w->question);
         w->question = mem_printf(
             "there were already files in %s, so the agent deletes nothing "
             "there; "
             "give --watch-leave to keep stored files, or --no-watch-leave to "
             "delete them",
             (const char *)undecided.data);
+        log_line(LOG_WARN, w->question, nullptr);
     }
     buf_free(&undecided);
-    return code;
+}
+
+static int choose_modes(struct watch *w, struct err *err)
+{
+    const struct config_list *texts = &w->config->watch;
+    const size_t count = (size_t)smaller_u64(texts->count, WATCH_DIRS_MAX);
+    const char *dirs[WATCH_DIRS_MAX] = {};
+
+    for (size_t i = 0; i < count; i++) {
+        dirs[i] = watch_name_dir(texts->items[i]);
+    }
+    return watch_modes_settle(w->config, dirs, count, w->modes, &w->record,
+                              err);
+}
+
+void watch_meet(struct watch *w, const struct watch_volume *volume)
+{
+    enum watch_mode *mode = &w->modes[volume->root];
+
+    if (*mode != WATCH_MODE_FOUND_EMPTY ||
+        (w->met.id == volume->fs.id && w->met.mount == volume->mount)) {
+        return;
+    }
+    w->met.id = volume->fs.id;
+    w->met.mount = volume->mount;
+    *mode = watch_modes_meet(w->record, watch_tree_dir(w->tree, volume->root),
+                             volume->path, false);
+    if (*mode == WATCH_MODE_UNDECIDED) {
+        if (w->taken == nullptr) {
+            w->taken = watch_taken_new(w->config->data);
+        }
+        watch_tree_make_archive(w->tree);
+        ask_for_modes(w);
+    }
 }
 
 static bool leaves_any(const struct watch *w)
 {
     for (size_t i = 0; i < WATCH_DIRS_MAX; i++) {
-        if (w->modes[i] == WATCH_MODE_LEAVE ||
-            w->modes[i] == WATCH_MODE_UNDECIDED) {
+        if (watch_mode_leaves(w->modes[i])) {
             return true;
         }
     }
@@ -694,9 +720,7 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     if (sync != NULL) {
         watch_send_start(w);
     }
-    if (w->question != nullptr) {
-        log_line(LOG_WARN, w->question, nullptr);
-    }
+    ask_for_modes(w);
     watch_scan_first(w);
     *out = w;
     return 0;
@@ -787,6 +811,7 @@ void watch_free(struct watch *w)
     mem_wipe(w->run, READ_SIZE);
     free(w->queue.parked.files);
     free(w->run);
+    watch_modes_free(w->record);
     free(w->question);
     free(w->place);
     free(w);

@@ -149,6 +149,7 @@ static void update(struct watched *f, const struct watched *found,
     }
     if (has_changed) {
         f->late = event != WATCH_LISTED;
+        f->leaves = found->leaves;
     }
     if (has_changed && f->state != WATCHED_STORED &&
         (f->late ||
@@ -189,6 +190,11 @@ static void on_found(void *arg, const struct watch_volume *volume, char *name,
                      const struct stat *st, enum watch_event event)
 {
     struct watch *w = arg;
+
+    if (name_last(name)[0] != '.' &&
+        !watch_spare_is_temporary(name_last(name))) {
+        watch_meet(w, volume);
+    }
     /* A hidden file is one that an earlier run was about to delete. */
     struct watched f = {.watch = w,
                         .root = volume->root,
@@ -196,7 +202,7 @@ static void on_found(void *arg, const struct watch_volume *volume, char *name,
                         .name = name,
                         .state = WATCHED_NONE,
                         .seen = *st,
-                        .leaves = w->modes[volume->root] != WATCH_MODE_DELETE &&
+                        .leaves = watch_mode_leaves(w->modes[volume->root]) &&
                                   name_last(name)[0] != '.',
                         .is_latest = watch_name_matches(
                             &w->config->watch_latest, name_last(name)),
@@ -264,15 +270,34 @@ static void on_scan_begins(void *arg)
     struct watch *w = arg;
 
     w->scan_ms = clock_mono_ms();
+    w->met.id = 0;
     watch_inventory_begin_scan(w->inventory);
     watch_queue_begin_scan(&w->queue);
     watch_taken_begin_scan(w->taken);
+}
+
+/* A file on a new volume would have changed its folder's mode. */
+static void note_empty_volumes(struct watch *w)
+{
+    size_t count;
+    const struct watch_volume *v = watch_tree_volumes(w->tree, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        const unsigned root = v[i].root;
+
+        if (w->modes[root] == WATCH_MODE_FOUND_EMPTY &&
+            watch_tree_has_read(w->tree, v[i].fs.id)) {
+            w->modes[root] = watch_modes_meet(
+                w->record, watch_tree_dir(w->tree, root), v[i].path, true);
+        }
+    }
 }
 
 static void on_scan_ends(void *arg)
 {
     struct watch *w = arg;
 
+    note_empty_volumes(w);
     watch_note_removed(w);
     watch_inventory_end_scan(w->inventory);
     watch_queue_end_scan(&w->queue);

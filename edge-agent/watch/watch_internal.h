@@ -37,6 +37,11 @@ struct watch {
     bool lacks_volume;         /* the latest scan has found that one has left */
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
     enum watch_mode modes[WATCH_DIRS_MAX];
+    struct watch_record *record; /* of the modes */
+    struct {
+        uint32_t id;
+        uint64_t mount;
+    } met;          /* the volume that this scan has last looked up there */
     char *question; /* as in struct watch_status */
     struct loop_timer tick;
     struct watch_queue queue;
@@ -53,6 +58,8 @@ struct watch {
     struct watch_status status;
 };
 
+/* Call if a file is found on @volume, which may then prove to be an archive. */
+void watch_meet(struct watch *w, const struct watch_volume *volume);
 /* Has the queue looked at in the loop's next turn. */
 void watch_soon(struct watch *w);
 /* Returns the watched folder that has @f. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -15,12 +16,14 @@
 #include "base/mem.h"
 #include "crypto/prim.h"
 #include "edge-agent/agent.h"
+#include "edge-agent/link/file_volume.h"
 #include "edge-agent/link/small_file.h"
 #include "edge-agent/source/known_sources.h"
 #include "edge-agent/watch/watch_spare.h"
 #include "edge-agent/watch/watch_taken.h"
 #include "edge-agent/watch/watch_tree.h"
 
+static const char FILE_NAME[] = "watch-modes";
 static constexpr size_t HASH_BYTES = 8;
 static constexpr size_t ENTRIES_MAX = 200; /* one block; the oldest gives way */
 
@@ -41,7 +44,7 @@ static const struct small_format format = {
     .entry_bytes = sizeof(struct entry),
     .reserve_bytes_max = 4096};
 
-struct record {
+struct watch_record {
     const struct agent_config *config;
     struct buf entries;
     bool is_first; /* No start has written one. */
@@ -58,7 +61,16 @@ enum watch_mode watch_mode_decide(struct watch_mode_facts f)
     if (f.recorded == WATCH_MODE_LEAVE || f.recorded == WATCH_MODE_UNDECIDED) {
         return f.recorded;
     }
-    return f.has_new_files ? WATCH_MODE_UNDECIDED : WATCH_MODE_DELETE;
+    if (f.has_new_files) {
+        return WATCH_MODE_UNDECIDED;
+    }
+    return f.recorded == WATCH_MODE_DELETE ? f.recorded
+                                           : WATCH_MODE_FOUND_EMPTY;
+}
+
+bool watch_mode_leaves(enum watch_mode mode)
+{
+    return mode == WATCH_MODE_LEAVE || mode == WATCH_MODE_UNDECIDED;
 }
 
 /* Returns true unless it is sure that no file would be taken from the depths
@@ -109,8 +121,8 @@ static void hash(const char *path, uint8_t out[HASH_BYTES])
 }
 
 /* A folder that is missing has no real path, so it is known @by_given. */
-static struct entry *find(const struct record *r, const struct entry *wanted,
-                          bool by_given)
+static struct entry *find(const struct watch_record *r,
+                          const struct entry *wanted, bool by_given)
 {
     struct entry *all = (void *)r->entries.data, *alike = nullptr;
 
@@ -125,7 +137,7 @@ static struct entry *find(const struct record *r, const struct entry *wanted,
     return alike;
 }
 
-static void add(struct record *r, const struct entry *e)
+static void add(struct watch_record *r, const struct entry *e)
 {
     if (r->entries.len >= ENTRIES_MAX * sizeof *e) {
         r->entries.len -= sizeof *e;
@@ -137,7 +149,7 @@ static void add(struct record *r, const struct entry *e)
 
 /* Agents before 0.9.0 record no mode. One that has never left a file has
  * deleted in every folder that it knows. */
-static bool was_emptied_before(const struct record *r, const char *dir)
+static bool was_emptied_before(const struct watch_record *r, const char *dir)
 {
     return r->is_first && known_sources_has(r->config->data, dir) &&
            !watch_taken_may_exist(r->config->data);
@@ -151,7 +163,7 @@ static enum watch_mode stated_mode(const struct agent_config *c)
     return c->watch_leave ? WATCH_MODE_LEAVE : WATCH_MODE_DELETE;
 }
 
-static enum watch_mode settle(struct record *r, const char *dir)
+static enum watch_mode settle(struct watch_record *r, const char *dir)
 {
     const struct agent_config *c = r->config;
     struct entry now = {.has_subfolders = c->watch_subfolders}, *old;
@@ -164,7 +176,7 @@ static enum watch_mode settle(struct record *r, const char *dir)
     hash(dir, now.given);
     free(real);
     old = find(r, &now, !exists || dir[0] == '/');
-    if (old != nullptr && old->mode <= WATCH_MODE_UNDECIDED) {
+    if (old != nullptr && old->mode <= WATCH_MODE_FOUND_EMPTY) {
         f.recorded = old->mode;
         least = old->has_subfolders || !exists ? WATCH_DEPTH_MAX + 1 : 1;
     } else if (was_emptied_before(r, dir)) {
@@ -190,33 +202,115 @@ static enum watch_mode settle(struct record *r, const char *dir)
     return now.mode;
 }
 
-int watch_modes_settle(const struct agent_config *c, const char *const *dirs,
-                       size_t count, enum watch_mode *out, struct err *err)
+static int save(struct watch_record *r, struct err *err)
 {
-    struct record r = {.config = c};
-    char *path = agent_path(c->data, "watch-modes");
-    struct err why;
-    int code = count > 0 ? small_file_load(&format, path, &r.entries, &why) : 0;
+    if (!r->has_changed) {
+        return 0;
+    }
+    char *path = agent_path(r->config->data, FILE_NAME);
+    int code =
+        small_file_save(&format, r->config->data, path, &r->entries, err);
 
-    r.is_first = code == ERR_NOT_FOUND;
+    free(path);
+    r->has_changed = false;
     if (code != 0) {
-        buf_clear(&r.entries);
+        log_line(LOG_WARN, "could not record the modes of the watched folders",
+                 "err", err->text, nullptr);
+    }
+    return code;
+}
+
+int watch_modes_settle(const struct agent_config *c, const char *const *dirs,
+                       size_t count, enum watch_mode *out,
+                       struct watch_record **record, struct err *err)
+{
+    struct watch_record *r = mem_alloc(sizeof *r);
+    char *path = agent_path(c->data, FILE_NAME);
+    struct err why;
+    int code =
+        count > 0 ? small_file_load(&format, path, &r->entries, &why) : 0;
+
+    free(path);
+    r->config = c;
+    r->is_first = code == ERR_NOT_FOUND;
+    if (code != 0) {
+        buf_clear(&r->entries);
     }
     for (size_t i = 0; i < count; i++) {
-        out[i] = settle(&r, dirs[i]);
+        out[i] = settle(r, dirs[i]);
     }
-    code = r.has_changed
-               ? small_file_save(&format, c->data, path, &r.entries, &why)
-               : 0;
-    buf_free(&r.entries);
-    free(path);
-    if (code != 0 && r.must_be_saved) {
+    code = save(r, &why);
+    if (code != 0 && r->must_be_saved) {
+        watch_modes_free(r);
         return err_set(err, code, "record the modes of the watched folders: %s",
                        why.text);
     }
-    if (code != 0) {
-        log_line(LOG_WARN, "could not record the modes of the watched folders",
-                 "err", why.text, nullptr);
-    }
+    *record = r;
     return 0;
+}
+
+void watch_modes_free(struct watch_record *r)
+{
+    buf_free(&r->entries);
+    free(r);
+}
+
+/* Uses only what lasts from boot to boot, so all of tmpfs count as one. The
+ * inode tells the folders of one disk apart that are bound to this place. */
+static bool hash_volume(const char *place, uint8_t out[HASH_BYTES])
+{
+    int fd = open(place, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct file_volume v;
+    struct statfs fs;
+    struct statx st;
+
+    if (fd < 0) {
+        return false;
+    }
+    bool is_known = file_volume_identify(fd, 0, &v) && fstatfs(fd, &fs) == 0 &&
+                    statx(fd, "", AT_EMPTY_PATH, STATX_INO, &st) == 0;
+
+    close(fd);
+    if (!is_known) {
+        return false;
+    }
+    bool is_bound =
+        v.keeps_inodes && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+    char *text =
+        mem_printf("%x %x %llu %s", (unsigned)fs.f_type,
+                   v.keeps_inodes || v.id != v.fsid_id ? v.id : 0,
+                   is_bound ? (unsigned long long)st.stx_ino : 0, place);
+
+    hash(text, out);
+    free(text);
+    return true;
+}
+
+enum watch_mode watch_modes_meet(struct watch_record *r, const char *dir,
+                                 const char *path, bool is_empty)
+{
+    struct entry volume = {.mode = WATCH_MODE_FOUND_EMPTY}, folder = {};
+    char *real = realpath(dir, nullptr);
+    char *place = mem_printf("%s/%s", real != nullptr ? real : dir, path);
+    bool is_known = hash_volume(place, volume.real);
+    struct err why;
+
+    hash(real != nullptr ? real : dir, folder.real);
+    hash(dir, folder.given);
+    free(place);
+    free(real);
+    if (is_known && find(r, &volume, false) != nullptr) {
+        return WATCH_MODE_FOUND_EMPTY;
+    }
+    struct entry *old = find(r, &folder, true);
+
+    if (is_empty && is_known) {
+        memcpy(volume.given, volume.real, HASH_BYTES);
+        add(r, &volume);
+    } else if (!is_empty && old != nullptr) {
+        old->mode = WATCH_MODE_UNDECIDED;
+        r->has_changed = true;
+    }
+    (void)save(r, &why); /* Without it, the next start finds the volume new. */
+    return is_empty ? WATCH_MODE_FOUND_EMPTY : WATCH_MODE_UNDECIDED;
 }

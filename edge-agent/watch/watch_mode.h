@@ -2,12 +2,14 @@
  *
  * The options may state that for all folders. Otherwise a folder keeps the mode
  * that it had. One that has files when it is first watched may be an archive,
- * so nothing is deleted there until the operator decides.
+ * so nothing is deleted there until the operator decides. One that is empty
+ * then is emptied, until a volume that has files is first mounted on or in it.
  *
  * DATA/watch-modes holds "GWWM", the version 1, an entry for each folder with
  * the oldest first, and a CRC32C. An entry has the first 8 bytes of the SHA-256
  * of the folder's real path, the same of the path as it was given, the mode
- * (u8), and whether subfolders were watched (u8).
+ * (u8), and whether subfolders were watched (u8). A volume that was found empty
+ * has an entry too, in which both hashes are that of its place and identity.
  *
  * Threads: the agent's loop.
  */
@@ -19,6 +21,7 @@
 
 struct agent_config;
 struct err;
+struct watch_record;
 
 enum watch_mode : uint8_t { /* stored */
                             WATCH_MODE_NONE = 0,
@@ -26,6 +29,9 @@ enum watch_mode : uint8_t { /* stored */
                             WATCH_MODE_LEAVE = 2,
                             WATCH_MODE_UNDECIDED = 3, /* The files are left, and
                                                          the status asks. */
+                            WATCH_MODE_FOUND_EMPTY =
+                                4, /* They are deleted, but nobody has said so.
+                                    */
 };
 
 struct watch_mode_facts {
@@ -42,6 +48,18 @@ struct watch_mode_facts {
  * delete an archive for want of that record. */
 [[nodiscard]] int watch_modes_settle(const struct agent_config *c,
                                      const char *const *dirs, size_t count,
-                                     enum watch_mode *out, struct err *err);
+                                     enum watch_mode *out,
+                                     struct watch_record **record,
+                                     struct err *err);
+void watch_modes_free(struct watch_record *r);
+
+/* For a folder @dir of the mode WATCH_MODE_FOUND_EMPTY, and the volume that is
+ * mounted at @path below it, or "". Records the volume if it @is_empty. Returns
+ * and records the folder's mode, which is undecided if an unknown one is not.
+ */
+[[nodiscard]] enum watch_mode watch_modes_meet(struct watch_record *r,
+                                               const char *dir,
+                                               const char *path, bool is_empty);
+[[nodiscard]] bool watch_mode_leaves(enum watch_mode mode);
 
 #endif

@@ -664,6 +664,11 @@ int watch_tree_add(struct watch_tree *t, const char *data, const char *dir,
     return 0;
 }
 
+void watch_tree_make_archive(struct watch_tree *t)
+{
+    t->is_archive = true;
+}
+
 void watch_tree_tell_writes(struct watch_tree *t)
 {
     if (!t->is_archive || t->tells_writes) {

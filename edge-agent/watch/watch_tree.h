@@ -102,6 +102,8 @@ bool watch_tree_has_read(const struct watch_tree *t, uint32_t id);
 /* Looks whether the volume is still where the last scan has met it. */
 bool watch_tree_is_mounted(const struct watch_tree *t, uint32_t id);
 void watch_tree_count_unlisted(struct watch_tree *t, uint32_t id);
+/* Has the effect of @is_archive from here on. */
+void watch_tree_make_archive(struct watch_tree *t);
 /* Has an archive tell of each write from here on. Nothing else shows that a
  * recorder has truncated an old file to use it again. */
 void watch_tree_tell_writes(struct watch_tree *t);

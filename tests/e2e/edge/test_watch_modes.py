@@ -2,6 +2,7 @@
 
 Method: an agent without a store is started again and again, with and without the mode."""
 import os
+import subprocess
 
 import pytest
 
@@ -43,8 +44,9 @@ def test_a_folder_that_has_files_is_left_until_its_mode_is_stated(agent, tmp_pat
     for name in "a.part", "a.filepart", "a.crdownload":
         record(queue / name)
     agent.restart(*both)
-    record(archive / "new")
-    os.utime(archive / "new", ns=(0, 1_700_000_000_123_456_789))
+    record(tmp_path / "new")
+    os.utime(tmp_path / "new", ns=(0, 1_700_000_000_123_456_789))
+    (tmp_path / "new").rename(archive / "new")
     record(queue / "new")
     eventually(lambda: len(os.listdir(queue)) == 3 and not agent.status()["watch_waiting"])
     agent.restart(*both)
@@ -107,3 +109,29 @@ def test_a_waiting_snapshot_is_not_absent_after_a_change_of_view(agent, tmp_path
     agent.restart(*flags, *after)
     account, = agent.status()["sources"]
     assert (account["waiting"], account["absent"]) == (1, 0)
+
+
+@pytest.mark.parametrize("place", ["", "card"])
+def test_an_archive_that_is_mounted_later_is_left(agent, tmp_path, place):
+    archive, queue = tmp_path / "archive", tmp_path / "queue"
+    for name in "card", "spare":
+        (queue / name).mkdir()
+    record(archive / "old")
+    agent.restart(f"--watch={queue}", "--watch-subfolders")
+    record(queue / "drained")
+    eventually(lambda: not (queue / "drained").exists())
+    if subprocess.run(["mount", "--bind", archive, queue / place], capture_output=True).returncode != 0:
+        pytest.skip("needs root")
+    try:
+        if place:
+            (queue / "spare").rename(queue / "moved")  # That makes it read the folders now.
+        else:
+            agent.restart(*agent.flags)
+        agent.settle(2)
+        assert os.listdir(archive) == ["old"] and str(queue) in agent.question()
+        agent.restart(*agent.flags)
+        agent.settle(2)
+        assert os.listdir(archive) == ["old"] and str(queue) in agent.question()
+    finally:
+        agent.kill()
+        subprocess.run(["umount", queue / place], check=True)

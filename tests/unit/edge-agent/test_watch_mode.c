@@ -34,7 +34,7 @@ static void test_a_stated_mode_wins(void **state)
 static void test_only_a_folder_without_new_files_drains_unasked(void **state)
 {
     static const enum watch_mode expected[][2] = {
-        [WATCH_MODE_NONE] = {WATCH_MODE_DELETE, WATCH_MODE_UNDECIDED},
+        [WATCH_MODE_NONE] = {WATCH_MODE_FOUND_EMPTY, WATCH_MODE_UNDECIDED},
         [WATCH_MODE_DELETE] = {WATCH_MODE_DELETE, WATCH_MODE_UNDECIDED},
         [WATCH_MODE_LEAVE] = {WATCH_MODE_LEAVE, WATCH_MODE_LEAVE},
         [WATCH_MODE_UNDECIDED] = {WATCH_MODE_UNDECIDED, WATCH_MODE_UNDECIDED},
