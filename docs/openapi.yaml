@@ -1957,7 +1957,7 @@ paths:
                 sealed_prefix: {type: string, description: "With the defaults of a group that seals names: the group's prefix, the device's sealed name and /"}
                 expires_ms: {type: integer, minimum: 1, maximum: 31536000000, default: 3600000, description: "How long the code is valid"}
                 bucket: {type: string}
-                prefix: {type: string, description: "A group's must not be empty, and each device's name and / are added to it"}
+                prefix: {type: string, description: "Without one, the device has the whole bucket. Unless the bucket has versioning, it must not overlap that of another device which is not revoked"}
                 seal: {type: string, description: "end-to-end, age or cluster"}
                 names: {type: boolean, description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}
                 read: {type: boolean}

@@ -2,7 +2,10 @@
 
 #include "base/err.h"
 #include "base/json/json_tree.h"
+#include "gateway/edge/device_terms.h"
+#include "gateway/http/request.h"
 #include "meta/meta.h"
+#include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
 
@@ -41,4 +44,37 @@ int device_prefix_validate(struct store *store, const char *name,
 
     json_tree_free(tree);
     return rc;
+}
+
+int device_prefix_confirm(struct request *r, const char *name,
+                          const char *settings,
+                          const struct meta_device *before, struct err *err)
+{
+    int refusal = device_prefix_validate(r->store, name, settings, err);
+
+    if (refusal != ERR_BAD_INPUT) {
+        return refusal;
+    }
+    buf_clear(&r->command);
+    if (before != nullptr) {
+        const struct command_device d = {
+            .name = bytes_of(name),
+            .policy = bytes_of(before->policy),
+            .settings = bytes_of(before->settings)};
+
+        device_row_command(nullptr, &d, r->time_ms, &r->command);
+    } else {
+        COMMAND(&r->command, DEVICE_REVOKE, .name = bytes_of(name),
+                .time_ms = r->time_ms);
+    }
+    struct err why = {{0}};
+    int rc = request_propose_wait(r, nullptr, &why);
+
+    buf_clear(&r->command);
+    return rc != 0
+               ? err_set(
+                     err, rc,
+                     "the prefix of %s overlaps another's, so revoke it: %s",
+                     name, why.text)
+               : refusal;
 }

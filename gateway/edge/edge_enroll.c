@@ -393,6 +393,10 @@ static int propose_join(struct request *r, const struct asked *a,
                 .time_ms = r->time_ms);
         rc = request_propose_wait(r, NULL, err);
     }
+    if (rc == 0) {
+        rc = device_prefix_confirm(r, name, (const char *)row.settings.data,
+                                   nullptr, err);
+    }
     device_row_free(&row);
     return rc;
 }

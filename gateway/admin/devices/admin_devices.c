@@ -273,6 +273,35 @@ static int check_move(struct store *store, const struct meta_device *old,
                    old->name, (unsigned long long)id);
 }
 
+static int propose_row(struct request *r, const struct asked *a,
+                       const struct meta_device *old,
+                       const struct device_row *row, const uint8_t *code_hash,
+                       struct err *err)
+{
+    const char *settings = (const char *)row->settings.data;
+    const struct command_device d = {
+        bytes_of(a->name), bytes_of((const char *)row->iam.data),
+        bytes_of(settings), code_hash, r->time_ms + a->expires_ms};
+    const bool lives = old != nullptr && old->state != META_DEVICE_REVOKED;
+    /* A living device may keep its place, with whomever it shares that. */
+    const bool moves = !lives || !stays(old, row);
+    int rc =
+        moves ? device_prefix_validate(r->store, a->name, settings, err) : 0;
+
+    if (rc != 0) {
+        return rc;
+    }
+    device_row_command(old, &d, r->time_ms, &r->command);
+    rc = request_propose_wait(r, nullptr, err);
+    buf_clear(&r->command);
+    if (rc != 0) {
+        return rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND ? ERR_BUSY : rc;
+    }
+    return moves ? device_prefix_confirm(r, a->name, settings,
+                                         lives ? old : nullptr, err)
+                 : 0;
+}
+
 /* Returns ERR_BUSY if another request changed the device meanwhile. */
 static int store_device(struct request *r, const struct asked *a,
                         const struct meta_device_group *group,
@@ -305,21 +334,8 @@ static int store_device(struct request *r, const struct asked *a,
     }
     rc = rc == 0 && !exists ? device_name_check_new(a->name, err) : rc;
     rc = rc == 0 && !exists ? check_namesake(r->store, a, err) : rc;
-    /* A living device may keep its place, with whomever it shares that. */
-    if (rc == 0 &&
-        (!exists || old.state == META_DEVICE_REVOKED || !stays(&old, &row))) {
-        rc = device_prefix_validate(r->store, a->name,
-                                    (const char *)row.settings.data, err);
-    }
     if (rc == 0) {
-        const struct command_device d = {
-            bytes_of(a->name), bytes_of((const char *)row.iam.data),
-            bytes_of((const char *)row.settings.data), code_hash,
-            r->time_ms + a->expires_ms};
-        device_row_command(exists ? &old : NULL, &d, r->time_ms, &r->command);
-        rc = request_propose_wait(r, NULL, err);
-        rc = rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND ? ERR_BUSY : rc;
-        buf_clear(&r->command);
+        rc = propose_row(r, a, exists ? &old : nullptr, &row, code_hash, err);
     }
     if (rc == 0 && exists) {
         note_ended(a->ended, &old, &row);

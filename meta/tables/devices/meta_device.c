@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/mem.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -115,19 +116,38 @@ int meta_device_other_has(struct meta *m, const char *name, const char *text,
     "iif(json_valid(said), json_extract(said, '$." field "'), NULL)"
 #define SHARING                                                               \
     "WITH living AS (SELECT name, CAST(settings AS TEXT) AS said"             \
-    " FROM device WHERE name <> ?1 AND state <> ?4)"                          \
+    " FROM device WHERE name <> ?1 AND (state <> ?4 OR code NOT NULL)" \
+    " AND (?5 = '' OR NOT instr(policy, ?5 || name || '/*\"')))"                          \
     " SELECT name FROM living WHERE " SETTING("bucket") " = ?2 AND"           \
     " (instr(" SETTING("prefix") ", ?3) = 1"                                  \
     " OR instr(?3, " SETTING("prefix") ") = 1) LIMIT 1"
 /* clang-format on */
 
+/* Folders that are named after their devices and have one parent cannot
+ * overlap, so the settings of those need no parsing. Returns how their IAM
+ * resources begin, or "" if @prefix is no such folder. */
+static char *resource_of_parent(const char *name, const char *bucket,
+                                const char *prefix)
+{
+    char *resource = mem_printf(":::%s/%s", bucket, prefix);
+    char *own = mem_printf("/%s/", name);
+    size_t len = strlen(resource), own_len = strlen(own);
+    bool is_named = len > own_len && strcmp(resource + len - own_len, own) == 0;
+
+    resource[is_named ? len - own_len + 1 : 0] = '\0';
+    free(own);
+    return resource;
+}
+
 int meta_device_sharing(struct meta *m, const char *name, const char *bucket,
                         const char *prefix, char out[META_DEVICE_MAX + 1],
                         struct err *err)
 {
-    struct query q = meta_query(m, err,
-                                SQL(SHARING, STRING(name), STRING(bucket),
-                                    STRING(prefix), U64(META_DEVICE_REVOKED)));
+    char *beside = resource_of_parent(name, bucket, prefix);
+    struct query q =
+        meta_query(m, err,
+                   SQL(SHARING, STRING(name), STRING(bucket), STRING(prefix),
+                       U64(META_DEVICE_REVOKED), STRING(beside)));
     bool found = query_next(&q);
     int rc;
 
@@ -136,6 +156,7 @@ int meta_device_sharing(struct meta *m, const char *name, const char *bucket,
                  (const char *)sqlite3_column_text(q.row, 0));
     }
     rc = query_close(&q);
+    free(beside);
     if (rc == 0 && !found) {
         return err_set(err, ERR_NOT_FOUND, "no device shares the prefix");
     }

@@ -60,7 +60,8 @@ int meta_device_by_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
  * policy. It reads all devices. */
 int meta_device_other_has(struct meta *m, const char *name, const char *text,
                           bool *found, struct err *err);
-/* Gives a device other than @name that is not revoked, and whose prefix in
+/* Gives a device other than @name that is not revoked or has a new code, and
+ * whose prefix in
  * @bucket overlaps @prefix, or returns ERR_NOT_FOUND. It reads all devices. */
 [[nodiscard]] int meta_device_sharing(struct meta *m, const char *name,
                                       const char *bucket, const char *prefix,

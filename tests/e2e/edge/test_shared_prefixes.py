@@ -1,6 +1,9 @@
 """Goal: two living devices get no common keys, unless versioning keeps what they replace.
 
 Method: each way of giving a device its place, at one store."""
+import concurrent.futures
+import json
+
 import pytest
 
 from rig.edge import edge_agent, edge_device
@@ -51,3 +54,20 @@ def test_devices_may_share_under_versioning_and_keep_their_place_afterwards(stor
     client.put_bucket_versioning(Bucket="shared", VersioningConfiguration={"Status": "Suspended"})
     assert not enroll(store, "y", "", "shared")
     assert "overlap" in enroll(store, "z", "z/", "shared")
+
+
+def test_a_revoked_device_with_a_new_code_holds_its_prefix(store):
+    assert not enroll(store, "back", "gate/") and not refusal(store, "revoke back") and not enroll(store, "back", "gate/")
+    assert "prefixes of next and back overlap" in enroll(store, "next", "gate/")
+
+
+def test_at_most_one_of_many_requests_at_once_gets_a_prefix(store):
+    def ask(number):
+        terms = {"name": f"rival{number}", "bucket": "sensors", "seal": "cluster", "prefix": "wanted/"}
+        return store.raw().request("POST", path="/-/devices", body=json.dumps(terms).encode()).status
+
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        statuses = list(pool.map(ask, range(16)))
+    assert set(statuses) <= {200, 400} and statuses.count(200) <= 1
+    devices = json.loads(store.raw().request("GET", path="/-/devices").body)["devices"]
+    assert sum(d["name"].startswith("rival") and d["state"] != "revoked" for d in devices) == statuses.count(200)
