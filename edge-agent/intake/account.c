@@ -431,7 +431,8 @@ struct account *account_open(struct losses *totals, enum source_kind kind,
     if (kind != SOURCE_WATCH &&
         (a->start != ACCOUNT_KILLED || kind == SOURCE_MQTT)) {
         s->waiting = 0;
-        s->held = (struct account_held){0};
+        s->held = (struct account_held){
+            .check = kind != SOURCE_TAIL ? s->held.check : 0};
     }
     s->mount = mount;
     s->running = true;

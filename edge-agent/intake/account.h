@@ -58,7 +58,9 @@ enum entry_kind {
 struct account_held {
     uint64_t fleeting;  /* so many of the waiting items exist nowhere else */
     uint64_t object_id; /* they are stored if this object is durable */
-    uint64_t offset, check; /* of a log, after the last of them */
+    /* Of a log, after the last of them. Other sources of lines keep their
+     * nesting (edge-agent/source/lines.h) in @check. */
+    uint64_t offset, check;
 };
 
 struct account_volume {

@@ -9,7 +9,7 @@
  *               logs, replaced files, repeated files, possible losses
  *   what waits  the items; how many exist only in memory; the id of the object
  *               that is to take them; the offset and check after a log's last
- *               line
+ *               line, or 0 and the nesting of another source's lines
  *   the run     a number for the boot and the mount; the time of this write;
  *               the two times of the last possible loss
  *   not told    what no flush has told: possible losses, repeated files, absent

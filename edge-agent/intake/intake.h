@@ -144,6 +144,8 @@ struct intake_what {
     struct intake_duration duration;
     /* Its key's extension gives its content type, unless names are sealed. */
     bool typed_by_key;
+    bool has_wrapped_lines; /* each redacted before (edge-agent/source/lines.h)
+                             */
     bool has_room; /* the caller has reserved it in the spool */
     bool direct;   /* it bypasses the spool: see intake_put_drain */
 };

@@ -2,11 +2,14 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
+#include "base/names.h"
 #include "base/settings/config.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "edge-agent/intake/redact_check.h"
 #include "edge-agent/intake/redact_line.h"
+#include "fleet/edge_policy.h"
 
 static const struct config_list *redacted_names(const struct intake *in)
 {
@@ -21,6 +24,32 @@ static struct redact_rules rules_of(const struct intake *in)
                                  .unreadable = in->rules.unreadable};
 }
 
+/* The names that apply to lines which the agent has wrapped. */
+struct wrapped_names {
+    struct config_list list;
+    char *items[2 * EDGE_REDACT_MAX]; /* the policy's, and the document's */
+};
+
+/* A line has lost its own members of these names before it was wrapped, so
+ * those that it has now are the agent's, and hold its time and its text. */
+static struct redact_rules rules_of_wrapped(const struct intake *in,
+                                            struct wrapped_names *names)
+{
+    struct redact_rules rules = rules_of(in);
+
+    names->list = (struct config_list){.items = names->items};
+    for (size_t i = 0; rules.names != nullptr && i < rules.names->count; i++) {
+        char *name = rules.names->items[i];
+
+        CHECK(i < 2 * EDGE_REDACT_MAX); /* No policy with more is read. */
+        if (!names_have(STRINGS("time", "line", "split", "encoding"), name)) {
+            names->items[names->list.count++] = name;
+        }
+    }
+    rules.names = names->list.count > 0 ? &names->list : nullptr;
+    return rules;
+}
+
 static void note(struct intake *in, const char *key, size_t key_len,
                  const char *why)
 {
@@ -33,7 +62,9 @@ static void note(struct intake *in, const char *key, size_t key_len,
 struct redact_stream *intake_redaction(struct intake *in,
                                        const struct intake_what *what)
 {
-    const struct redact_rules rules = rules_of(in);
+    struct wrapped_names names;
+    const struct redact_rules rules =
+        what->has_wrapped_lines ? rules_of_wrapped(in, &names) : rules_of(in);
 
     if (rules.names == nullptr) {
         return nullptr;
@@ -78,7 +109,9 @@ int intake_redact_line(struct intake *in, const char *name,
                        const struct redact_line *line, struct buf *out,
                        struct err *err)
 {
-    const struct redact_rules rules = rules_of(in);
+    struct wrapped_names names;
+    const struct redact_rules rules =
+        line->is_wrapped ? rules_of_wrapped(in, &names) : rules_of(in);
     const char *unchecked = nullptr;
 
     if (rules.names == nullptr) {

@@ -28,6 +28,26 @@ static bool has_at(const struct redact_line *line, size_t at, const char *word)
 
 /* ---- values that span wrapped lines ---- */
 
+static_assert(REDACT_OPEN_LINES_MAX < 1 << 10);
+
+uint64_t redact_line_pack(struct redact_open_value open)
+{
+    if (open.brackets <= 0 || open.lines >= REDACT_OPEN_LINES_MAX) {
+        return 0;
+    }
+    CHECK(open.brackets < 1 << 29); /* Each is a byte of those lines. */
+    return (uint64_t)open.brackets << 11 | (uint64_t)open.is_cut << 10 |
+           open.lines;
+}
+
+struct redact_open_value redact_line_unpack(uint64_t packed)
+{
+    return (struct redact_open_value){
+        .brackets = (ptrdiff_t)(packed >> 11 & 0xfffffff),
+        .lines = packed & 0x3ff,
+        .is_cut = (packed >> 10 & 1) != 0};
+}
+
 /* Returns true if the logged text ends with a redacted name and a bracket, as
  * the first line of an indented value does. What may follow is the end of the
  * string in which a logger holds that text. */

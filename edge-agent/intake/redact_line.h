@@ -25,11 +25,16 @@ struct redact_open_value {
     bool is_cut; /* by a logger, which may go on with pieces of the same size */
 };
 
+/* A packed value has at most 40 bits, and is 0 if none is open. */
+uint64_t redact_line_pack(struct redact_open_value open);
+struct redact_open_value redact_line_unpack(uint64_t packed);
+
 struct redact_line {
     const char *text;
     size_t len;
     bool is_piece;    /* of a longer line or value, whatever it looks like */
     bool claims_json; /* It has members, and no text around them. */
+    bool is_wrapped;  /* by the agent, after it was redacted */
     struct redact_open_value *open; /* of its log; may be NULL */
 };
 

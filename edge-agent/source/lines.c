@@ -40,8 +40,7 @@ struct lines {
     uint64_t first_ms;               /* when the oldest line came */
     uint64_t earliest_ms, latest_ms; /* of the lines' members "time" */
     bool blocked;    /* the spool refused them; the timer tries again */
-    uint8_t nesting; /* see line_nesting.h */
-    struct redact_open_value open;
+    uint64_t nesting; /* unless the source keeps it; see redact() */
     struct intake_arrival arrival;
     struct loop_timer timer;
     void (*on_store)(void *arg, uint64_t id);
@@ -123,6 +122,9 @@ void lines_put_string(struct buf *out, const char *p, size_t len, bool percent)
 
 static void update_account(struct lines *l)
 {
+    if (l->account->kind != SOURCE_TAIL) {
+        l->held.check = l->nesting;
+    }
     account_set_waiting(l->account, l->count);
     account_set_held(l->account, l->held);
 }
@@ -142,6 +144,7 @@ static int put_object(struct lines *l, struct err *err)
         .content_type = "application/x-ndjson",
         .meta = meta,
         .meta_count = 2,
+        .has_wrapped_lines = true,
         .size = l->text.len,
         .duration = {.kind = DURATION_OF_LINES,
                      .ms = intake_arrival_ms(&l->arrival)}};
@@ -204,8 +207,8 @@ static void drop_refused(struct lines *l)
         struct err why;
 
         CHECK(newline != nullptr); /* add_record ends each line */
-        const struct redact_line line = {.text = p,
-                                         .len = (size_t)(newline + 1 - p)};
+        const struct redact_line line = {
+            .text = p, .len = (size_t)(newline + 1 - p), .is_wrapped = true};
         if (intake_redact_line(l->o.intake, l->folder, &line, &redacted,
                                &why) == 0) {
             buf_append(&kept, p, line.len);
@@ -317,20 +320,28 @@ void lines_reject(struct lines *l, const char *why)
                      why);
 }
 
+/* A nesting has the state of line_nesting.h in its low byte, and the packed
+ * open value above that. It outlasts a restart, as the value's lines may. */
 static bool redact(struct lines *l, const struct line *line, struct buf *out)
 {
-    uint8_t no_nesting = 0;
-    enum line_part part = line_nesting_step(
-        line->is_aside ? &no_nesting : &l->nesting, line->text, line->len);
+    uint64_t *nesting = line->nesting != nullptr ? line->nesting : &l->nesting;
+    uint8_t state = line->is_aside ? 0 : (uint8_t)*nesting;
+    struct redact_open_value open = redact_line_unpack(*nesting >> 8);
+    enum line_part part = line_nesting_step(&state, line->text, line->len);
     const struct redact_line what = {
         .text = line->text,
         .len = line->len,
         .is_piece = line->split || part == LINE_ITEM,
         .claims_json = part == LINE_MEMBER,
-        .open = line->is_aside ? nullptr : &l->open};
+        .open = line->is_aside ? nullptr : &open};
     struct err why;
+    int code = intake_redact_line(l->o.intake, l->folder, &what, out, &why);
 
-    if (intake_redact_line(l->o.intake, l->folder, &what, out, &why) != 0) {
+    if (!line->is_aside) {
+        *nesting = redact_line_pack(open) << 8 | state;
+        update_account(l);
+    }
+    if (code != 0) {
         lines_reject(l, why.text);
         return false;
     }
@@ -404,6 +415,7 @@ static void settle_previous_run(struct lines *l)
 {
     const struct account_state *s = &l->account->now;
 
+    l->nesting = l->account->kind != SOURCE_TAIL ? s->held.check : 0;
     if (s->held.object_id != 0 &&
         intake_was_stored(l->o.intake, s->held.object_id)) {
         account_enter(l->account, ENTRY_STORED, s->waiting);
@@ -440,10 +452,8 @@ uint64_t lines_left_behind(const struct lines *l, struct account_held *held)
     return l->left_count;
 }
 
-void lines_set_place(struct lines *l, uint64_t offset, uint64_t check,
-                     uint8_t nesting)
+void lines_set_place(struct lines *l, uint64_t offset, uint64_t check)
 {
-    l->nesting = nesting;
     l->held.offset = offset;
     l->held.check = check;
 }

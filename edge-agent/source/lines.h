@@ -48,6 +48,9 @@ struct line {
     size_t len;    /* at most LINES_TEXT_MAX */
     bool split;    /* it is a piece of a longer line */
     bool is_aside; /* It is no part of a value that other lines have begun. */
+    /* Where a source that reads lines again keeps, with its place, what earlier
+     * lines have left open. Otherwise NULL, and the account keeps that. */
+    uint64_t *nesting;
 };
 
 /* Settles what the previous run had in memory, so call it before an object is
@@ -58,10 +61,8 @@ struct account *lines_account(const struct lines *l);
 /* For a log: returns how many lines the previous run had read and not stored,
  * apart from those that it knew to be gone. *@held says where they end. */
 uint64_t lines_left_behind(const struct lines *l, struct account_held *held);
-/* For a log: notes that the lines end at this place with the next one, which
- * begins in the state @nesting (line_nesting.h). */
-void lines_set_place(struct lines *l, uint64_t offset, uint64_t check,
-                     uint8_t nesting);
+/* For a log: notes that the lines end at this place with the next one. */
+void lines_set_place(struct lines *l, uint64_t offset, uint64_t check);
 /* For a log: notes that no file has the waiting lines any more. */
 void lines_orphan(struct lines *l);
 bool lines_has_orphans(const struct lines *l);

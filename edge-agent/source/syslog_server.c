@@ -77,9 +77,10 @@ static void take_message(struct lines *lines, const struct line *line)
                    m.priority % 8);
     }
     for (int f = 0; f < SYSLOG_FIELDS && allowed; f++) {
-        const struct line field = {m.fields[f].text, m.fields[f].len,
-                                   line->split && f == SYSLOG_MESSAGE,
-                                   f != SYSLOG_MESSAGE};
+        const struct line field = {.text = m.fields[f].text,
+                                   .len = m.fields[f].len,
+                                   .split = line->split && f == SYSLOG_MESSAGE,
+                                   .is_aside = f != SYSLOG_MESSAGE};
         if (field.len > 0 && f >= SYSLOG_DATA) { /* free text */
             allowed =
                 lines_put_text(lines, names[f], &field, percent, &members);

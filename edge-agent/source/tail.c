@@ -13,7 +13,6 @@
 #include "base/threads/loop.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/source/gunzip.h"
-#include "edge-agent/source/line_nesting.h"
 #include "edge-agent/source/tail_find.h"
 #include "edge-agent/source/tail_hole.h"
 
@@ -302,10 +301,11 @@ static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
         t->at.offset += used;
         back = tail_place_check_len(t->at.offset);
         t->at.check = spool_hash(bytes + at - back, back);
-        lines_set_place(t->lines, t->at.offset, t->at.check, t->at.nesting);
-        (void)line_nesting_step(&t->at.nesting, line.text, line.len);
+        lines_set_place(t->lines, t->at.offset, t->at.check);
         t->taken = t->at;
+        line.nesting = &t->taken.nesting;
         lines_add(t->lines, &line);
+        t->at.nesting = t->taken.nesting;
     }
 }
 

@@ -104,14 +104,11 @@ bool tail_place_load(const char *data, const char *name, struct intake *in,
     const struct json_node *place =
         json_at(json_tree_root(tree), id != 0 && stored ? "after" : "before");
 
-    *out = (struct tail_place){json_u64_or(place, "inode", 0),
-                               json_u64_or(place, "offset", 0),
-                               json_u64_or(place, "check", 0),
-                               json_u64_or(place, "changed_ns", 0),
-                               json_u64_or(place, "born_ns", 0),
-                               json_u64_or(place, "marks", 0),
-                               json_is_true(place, "torn"),
-                               (uint8_t)json_u64_or(place, "nesting", 0)};
+    *out = (struct tail_place){
+        json_u64_or(place, "inode", 0),   json_u64_or(place, "offset", 0),
+        json_u64_or(place, "check", 0),   json_u64_or(place, "changed_ns", 0),
+        json_u64_or(place, "born_ns", 0), json_u64_or(place, "marks", 0),
+        json_is_true(place, "torn"),      json_u64_or(place, "nesting", 0)};
     json_tree_free(tree);
     free(path);
     return !stored;

@@ -43,7 +43,7 @@ struct tail_place {
     uint64_t born_ns; /* tells it from a file of another card; 0 if not known */
     uint64_t marks;   /* of lines so far (tail_trail.h) */
     bool is_torn;    /* it ends the rest of a lost line; saved as "torn":true */
-    uint8_t nesting; /* see line_nesting.h; saved as "nesting":N unless 0 */
+    uint64_t nesting; /* see struct line; saved as "nesting":N unless 0 */
 };
 
 /* Returns how many bytes before @offset are checked. */

@@ -85,3 +85,34 @@ def test_messages_are_redacted_or_refused_and_may_end_with_nul(make_device, tmp_
         assert [json.loads(row).get("speed") for row in rows] == [3, 3], rows
     finally:
         broker.stop()
+
+
+def test_a_wrapped_value_stays_open_across_a_restart(make_device, tmp_path):
+    log, path = tmp_path / "app.log", str(tmp_path / "syslog")
+    d = make_device("--tail", f"f={log}", "--syslog", path, seal="cluster")
+    give(d, POLICY)
+    for texts in ["before", '  "gps": [', "    52.5170,"], ["    13.4100", "  ]", "after"]:
+        d.stop()
+        d.start()
+        lines = [json.dumps({"log": text + "\n"}) for text in texts]
+        with open(log, "a") as file, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+            for line in lines:
+                print(line, file=file)
+                sender.sendto(b"<8>1 - box - - - - " + line.encode(), path)
+        d.flush()
+    got = b"".join(delivered(d).values())
+    assert [got.count(text) for text in (b"before", b"52.5170", b"13.4100", b"after")] == [2, 0, 0, 2]
+
+
+def test_the_members_that_the_agent_adds_are_not_redacted(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    d = make_device("--tail", f"f={log}", seal="cluster")
+    give(d, {"redact": {"json": ["time", "line", "key", "value", "meta", "first"]}, "gather": [{"prefix": "room/", "wait": "24h"}]})
+    log.write_text('plain\n{"line":7,"time":"noon","a":1}\n')
+    assert d.ask("PUT", "/sensors/" + d.key("room/a"), b'{"a":2}', {"x-amz-meta-value": "3"})[0] == 200
+    d.give("picture", PICTURE)
+    got = delivered(d)
+    assert got.pop("picture") == PICTURE and d.status()["rejected_objects"] == 0
+    lines = [json.loads(line) for key in sorted(got) for line in got[key].splitlines()]
+    assert all(line.pop("time") != "noon" for line in lines)
+    assert lines[:2] == [{"line": "plain"}, {"a": 1}] and lines[2]["value"] == {"a": 2} and lines[2]["meta"] == {"value": "3"}
