@@ -207,6 +207,37 @@ bool log_name_may_count_on(const char *name, const char *own, const char *model)
     return true;
 }
 
+/* Returns true if @name is @base with a number, and perhaps more, before its
+ * extension. */
+static bool is_infixed(const char *name, const char *base)
+{
+    size_t len = strlen(name), whole = strlen(base), stem = stem_len(base);
+
+    return len > whole && strncmp(name, base, stem) == 0 &&
+           strchr(".-_", name[stem]) != nullptr &&
+           text_ends(name, base + stem) &&
+           strcspn(name + stem, DIGITS) < len - whole;
+}
+
+bool log_name_is_dated_alike(const char *name, const char *own,
+                             const char *model)
+{
+    struct counter c = find_counter(model, own);
+
+    return is_infixed(name, own) && is_infixed(model, own) &&
+           strncmp(name, model, c.start) == 0 && is_date(model + c.start) &&
+           is_date(name + c.start);
+}
+
+bool log_name_may_follow(const char *name, const char *own, const char *model)
+{
+    if (differ_only_in_numbers(name, model)) {
+        return log_name_may_count_on(name, own, model);
+    }
+    return strpbrk(name, DIGITS) != nullptr ||
+           strpbrk(model, DIGITS) == nullptr;
+}
+
 enum log_name log_name_classify(const char *name, const char *base,
                                 const char *own, const char *model)
 {
@@ -214,9 +245,16 @@ enum log_name log_name_classify(const char *name, const char *base,
     struct counter c = find_counter(model, own);
     size_t label = c.start, len = strlen(name); /* numbers before the counter */
     bool is_alike = c.len > 0 && differ_only_in_numbers(name, model);
+    enum log_name unknown =
+        style != 0 || is_infixed(name, base) ? NAME_INFIXED : NAME_OTHER;
 
     if (style == ROTATED_SUFFIX) {
         return NAME_SUFFIXED;
+    }
+    /* What else the rotation has added to the model may differ each time. */
+    if (rotated_style(model, own) == 0 &&
+        log_name_is_dated_alike(name, own, model)) {
+        return NAME_SERIES;
     }
     while (label > 0 && !isdigit((unsigned char)model[label - 1])) {
         label--;
@@ -226,7 +264,7 @@ enum log_name log_name_classify(const char *name, const char *base,
         if (is_alike && strncmp(own, model, label) == 0) {
             return NAME_NEIGHBOUR;
         }
-        return style != 0 ? NAME_INFIXED : NAME_OTHER;
+        return unknown;
     }
     if (style != 0) {
         return style == rotated_style(model, base) && c.start < len &&
@@ -236,5 +274,5 @@ enum log_name log_name_classify(const char *name, const char *base,
     }
     return is_alike && text_ends(name, model + c.start + c.len)
                ? NAME_RENUMBERED
-               : NAME_OTHER;
+               : unknown;
 }

@@ -24,5 +24,10 @@ enum log_name log_name_classify(const char *name, const char *base,
  * rotations, as a date and an index do. A camera's number may be among them. */
 bool log_name_may_count_on(const char *name, const char *own,
                            const char *model);
+/* Returns true if both have a date in the same part of the name @own. */
+bool log_name_is_dated_alike(const char *name, const char *own,
+                             const char *model);
+/* Returns false if a rotation that has made @model cannot make @name. */
+bool log_name_may_follow(const char *name, const char *own, const char *model);
 
 #endif

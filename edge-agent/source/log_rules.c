@@ -6,23 +6,7 @@
 
 /* clang-format off */
 const struct log_rule log_rules[] = {
-    /* Only its size and its time tell what an unreadable file holds. A copy
-     * gets a new time even if it has no new lines. */
-    {"locked, empty", {.unreadable = 1, .empty = 1}, {0}, LOG_SKIP},
-    {"locked, old", {.unreadable = 1, .old = 1}, {0}, LOG_SKIP},
-    {"locked, earlier", {.unreadable = 1}, {.later = 1}, LOG_SKIP},
-    {"locked, not due", {.unreadable = 1, .beyond = 1}, {0}, LOG_SKIP},
-    {"locked, undated", {.unreadable = 1, .named = 1, .own_time = 1}, {0},
-     LOG_SKIP},
     {"open", {.reading = 1, .same_inode = 1}, {0}, LOG_SKIP},
-    {"locked, read", {.unreadable = 1, .same_inode = 1, .same_size = 1}, {0},
-     LOG_SKIP},
-    {"locked copy",
-     {.unreadable = 1, .named = 1, .truncated = 1, .same_size = 1}, {0},
-     LOG_LOCKED_COPY},
-    {"opaque copy", {.opaque = 1, .named = 1, .truncated = 1}, {0},
-     LOG_LOCKED_COPY},
-    {"locked", {.unreadable = 1, .named = 1}, {0}, LOG_LOST},
 
     /* The place itself. A copy may be a little older than the place, if the log
      * grew between logrotate's copying and its truncating. */
@@ -31,9 +15,9 @@ const struct log_rule log_rules[] = {
     {"renamed", {.has_place = 1, .same_inode = 1}, {0}, LOG_RENAMED},
     {"copied", {.has_place = 1, .named = 1},
      {.reading = 1, .stale = 1, .live = 1}, LOG_COPIED},
-    {"copied, infixed", {.has_place = 1, .infixed = 1},
-     {.reading = 1, .stale = 1}, LOG_COPIED},
     {"restored", {.has_place = 1, .live = 1}, {.reading = 1}, LOG_RESTORED},
+    {"adopted", {.has_place = 1, .heir = 1}, {.reading = 1, .stale = 1},
+     LOG_ADOPTED},
 
     /* A new log may begin with the same heading as the one before it. So only a
      * sudden stop is taken to shorten a log; a clean stop syncs it. A rotated
@@ -46,29 +30,39 @@ const struct log_rule log_rules[] = {
     {"returned, rotated", {.all_marked = 1},
      {.shortened = 1, .same_birth = 1, .newborn = 1, .live = 1}, LOG_MARKED},
 
-    /* A name that is not the log's needs the evidence of times. Without it, the
-     * file may be another program's, and is never read. */
-    {"neighbour", {.neighbour = 1}, {0}, LOG_SKIP},
-    {"renumbered, parallel",
-     {.renumbered = 1, .follows = 1, .near_gap = 1, .overlaps = 1}, {0},
-     LOG_DOUBTFUL},
-    {"renumbered", {.renumbered = 1, .follows = 1, .near_gap = 1, .reading = 1},
-     {.unreadable = 1, .old = 1, .previous = 1}, LOG_NEXT},
-    {"alike, one series",
-     {.alike = 1, .one_series = 1, .follows = 1, .in_gap = 1, .reading = 1},
-     {.unreadable = 1, .old = 1, .previous = 1, .overlaps = 1}, LOG_NEXT},
-    {"unknown copy", {.has_place = 1, .same_size = 1}, {.named = 1}, LOG_SKIP},
-    {"unknown series", {.infixed = 1, .follows = 1, .in_gap = 1, .rotated = 1},
-     {.named = 1, .overlaps = 1}, LOG_DOUBTFUL},
-    {"unknown name", {.follows = 1, .in_gap = 1, .rotated = 1},
-     {.named = 1, .usual_name = 1}, LOG_DOUBTFUL},
-    {"stranger", {0}, {.named = 1}, LOG_SKIP},
-
     /* Rotated files that were read. */
     {"earlier", {0}, {.later = 1, .went_back = 1, .live = 1}, LOG_SKIP},
     {"old", {.old = 1}, {0}, LOG_SKIP},
     {"previous", {.previous = 1}, {0}, LOG_SKIP},
     {"open, packed", {.twin = 1, .same_time = 1}, {0}, LOG_SKIP},
+
+    /* Only its size and its time tell what an unreadable file holds. A copy
+     * gets a new time even if it has no new lines. */
+    {"locked, empty", {.unreadable = 1, .empty = 1}, {0}, LOG_SKIP},
+    {"locked, earlier", {.unreadable = 1}, {.later = 1}, LOG_SKIP},
+    {"locked, not due", {.unreadable = 1, .beyond = 1}, {0}, LOG_SKIP},
+    {"locked, undated", {.unreadable = 1, .named = 1, .own_time = 1}, {0},
+     LOG_SKIP},
+    {"locked, read", {.unreadable = 1, .same_inode = 1, .same_size = 1}, {0},
+     LOG_SKIP},
+    {"locked copy",
+     {.unreadable = 1, .named = 1, .truncated = 1, .same_size = 1}, {0},
+     LOG_LOCKED_COPY},
+    {"opaque copy", {.opaque = 1, .named = 1, .truncated = 1}, {0},
+     LOG_LOCKED_COPY},
+    {"locked", {.unreadable = 1, .named = 1}, {0}, LOG_LOST},
+
+    /* A file with neither the place nor one of the log's names needs the
+     * evidence of times. Without it, the file may be another program's, and is
+     * never read. */
+    {"renumbered", {.renumbered = 1, .follows = 1, .near_gap = 1, .reading = 1},
+     {.unreadable = 1, .overlaps = 1, .longer_copy = 1}, LOG_NEXT},
+    {"alike, one series",
+     {.alike = 1, .one_series = 1, .follows = 1, .in_gap = 1, .reading = 1},
+     {.unreadable = 1, .overlaps = 1, .packed = 1, .longer_copy = 1}, LOG_NEXT},
+    {"unknown name", {.suspect = 1, .follows = 1, .in_gap = 1},
+     {.twin = 1, .longer_copy = 1}, LOG_DOUBTFUL},
+    {"stranger", {0}, {.named = 1, .longer_copy = 1}, LOG_SKIP},
 
     /* Copies that somebody has made or unpacked. Contents alone cannot tell,
      * since a program may write the same lines again. But a later file is

@@ -24,15 +24,13 @@ struct log_facts {
     bool truncated : 1; /* the log has its inode, and no copy was met yet */
     bool went_back : 1; /* the log is older than the place; the clock was set */
     bool sudden : 1;    /* the previous run has ended in a kill or a cut */
-    bool rotated : 1;   /* the log was rotated, and not emptied or deleted */
-    bool usual_name : 1; /* a file since the place has one of the log's names */
     bool one_series : 1; /* the alike files were written one after another */
     /* Of the file's name (log_name.h). */
     bool live : 1;    /* the log's path leads to it */
     bool named : 1;   /* live, suffixed, or of the log's series */
     bool infixed : 1; /* of any series */
     bool renumbered : 1;
-    bool neighbour : 1;
+    bool suspect : 1; /* not named, but the rotation may have made the name */
     bool alike : 1; /* not named, but it may count on from the open file's */
     /* Of its identity and content. The live file is compared with no other. */
     bool same_inode : 1; /* as the place's file */
@@ -52,7 +50,7 @@ struct log_facts {
     bool marked : 1;     /* it begins with more such lines than a heading has */
     bool all_marked : 1; /* it has no other lines */
     bool shortened : 1;  /* it once had more of them */
-    bool longer_copy : 1; /* it has all of the open copy of a truncated log */
+    bool longer_copy : 1; /* it has all of the open file, which is a copy */
     /* Of its times. */
     bool later : 1;        /* last written after the place's file */
     bool stale : 1;        /* last written over a minute before that file */
@@ -66,18 +64,20 @@ struct log_facts {
     bool elder : 1;        /* born over a minute before the open file */
     bool overlaps : 1;     /* born over a minute before the gap */
     bool follows : 1;      /* born and renamed after the place's file */
+    bool heir : 1;         /* it may have been made from the place's file */
     bool in_gap : 1;       /* last written in the gap */
     bool near_gap : 1; /* the same, or born in it and written a bit longer */
     bool beyond : 1;   /* last written after the next file */
 };
 
-/* Up to LOG_RESTORED, the log goes on at the place, in a file to be opened. */
+/* Up to LOG_ADOPTED, the log goes on within a file that is yet to be opened. */
 enum log_verdict {
     LOG_UNCHANGED,
     LOG_RENAMED,
     LOG_COPIED, /* the first copy since the place was seen, or else the last */
     LOG_RESTORED, /* another file has the log's name */
     LOG_MARKED,   /* it goes on after the marked lines; the latest mark wins */
+    LOG_ADOPTED,  /* like LOG_COPIED, but the copy may have any name */
     /* Of these two kinds, the first to be written wins, and the live is last.
      */
     LOG_REPLACES,   /* it goes on at the place, instead of in the open file */

@@ -165,6 +165,37 @@ static void open_candidate(struct candidate *c, int folder, const char *name)
     }
 }
 
+static bool is_other_log(int folder, const char *name, const char *own)
+{
+    struct stat st;
+
+    return log_name_classify(name, own, own, "") == NAME_OTHER &&
+           fstatat(folder, name, &st, 0) == 0 && S_ISREG(st.st_mode);
+}
+
+/* Returns true if @name extends that of another file than @own, as cam2.log.1
+ * does. Two logs may have the same lines, so contents cannot tell that. */
+static bool is_of_other_log(int folder, const char *name, const char *own)
+{
+    const char *extension = strrchr(name, '.');
+    bool found = false;
+
+    for (size_t len = 1; name[len] != '\0' && !found; len++) {
+        if (strchr(".-_", name[len]) == nullptr ||
+            strncmp(name, own, len) == 0) {
+            continue;
+        }
+        char *other = mem_printf("%.*s%s", (int)len, name,
+                                 extension != nullptr ? extension : "");
+
+        found = strcmp(other, name) != 0 && is_other_log(folder, other, own);
+        other[len] = '\0';
+        found = found || is_other_log(folder, other, own);
+        free(other);
+    }
+    return found;
+}
+
 /* A compressed file counts once its original is gone. */
 static void visit_entry(const struct rotated_visitor *v, int folder,
                         const struct dirent *e, const char *base,
@@ -178,10 +209,16 @@ static void visit_entry(const struct rotated_visitor *v, int folder,
         *strrchr(plain, '.') = '\0';
     }
     c.kind = log_name_classify(plain, base, own, v->model);
-    if (is_packed && c.kind == NAME_RENUMBERED) {
-        c.kind = NAME_OTHER; /* The old files do not list such names. */
+    if ((c.kind == NAME_INFIXED || (c.kind == NAME_OTHER && v->wants_all)) &&
+        !log_name_may_count_on(plain, own, v->model) &&
+        is_of_other_log(folder, plain, own)) {
+        c.kind = NAME_NEIGHBOUR;
     }
-    c.is_alike = !is_packed && log_name_may_count_on(plain, own, v->model);
+    if (c.kind != NAME_NEIGHBOUR) {
+        c.is_alike = log_name_may_count_on(plain, own, v->model);
+        c.is_dated_alike = log_name_is_dated_alike(plain, own, v->model);
+        c.may_follow = log_name_may_follow(plain, own, v->model);
+    }
     if ((c.kind >= NAME_RENUMBERED || c.is_alike || v->wants_all ||
          e->d_ino == v->inode) &&
         (!is_packed || faccessat(folder, plain, F_OK, 0) != 0)) {

@@ -58,6 +58,7 @@ struct candidate {
     const char *name; /* without the suffix of its compression */
     enum log_name kind;
     bool is_alike;     /* see log_name_may_count_on */
+    bool is_dated_alike, may_follow; /* see log_name.h */
     bool is_denied;    /* it may not be read */
     bool is_opaque;    /* it is compressed, and not with gzip */
     bool has_own_time; /* it cannot be read, and has its compression's time */

@@ -159,6 +159,7 @@ static bool resume(struct tail *t)
         t->unread = 0;
     }
     go_to(t, f, false);
+    t->cut_inode = 0;
     place.born_ns = t->at.born_ns;
     t->at = t->taken = t->stored = place;
     tail_place_save(t->data, t->name, &place, 0, &place);
@@ -183,17 +184,22 @@ static void locate(struct tail *t)
 {
     struct log_file live = log_file_open(t->path);
     struct tail_found found;
-    bool holds;
+    bool holds, may_resume;
 
     CHECK(t->file.fd < 0);
     note_error(t, live.fd < 0 ? errno : 0);
     found = tail_find(t, &live, false);
-    holds = found.verdict <= LOG_RESTORED;
-    t->cut_inode = found.verdict == LOG_COPIED && live.inode == t->at.inode
-                       ? live.inode
-                       : 0;
+    holds = found.verdict <= LOG_RESTORED || found.verdict == LOG_ADOPTED;
+    /* Somebody may have saved a copy of a log that then lost its end. */
+    may_resume = !holds || (found.verdict == LOG_ADOPTED &&
+                            found.file.size == t->at.offset);
+    t->cut_inode = 0;
+    if (found.verdict == LOG_ADOPTED ||
+        (found.verdict == LOG_COPIED && live.inode == t->at.inode)) {
+        t->cut_inode = live.inode;
+    }
     log_file_close(&live);
-    if ((!holds && lines_account(t->lines)->is_recovering && resume(t)) ||
+    if ((may_resume && lines_account(t->lines)->is_recovering && resume(t)) ||
         found.file.fd < 0) {
         log_file_close(&found.file);
         return;

@@ -3,10 +3,11 @@
  *
  * The file is read from its beginning and never changed. When it is rotated, by
  * renaming or by copying and truncating, the old file is read to its end first.
- * Rotated files are found beside it, also after a restart (log_rules.h).
- * A copy beside the log is not taken for one, if the files' times can tell.
- * After a power cut it goes on where the log now ends.
- * Lines that it has seen and cannot find again count as lost (tail_backlog.h).
+ * Rotated files are found beside it, also after a restart (log_rules.h). The
+ * one that has the place may have any name, and shows how the later ones are
+ * named. A copy beside the log is not taken for one, if the files' times can
+ * tell. After a power cut it goes on where the log now ends. Lines that it has
+ * seen and cannot find again count as lost (tail_backlog.h).
  *
  * Threads: the agent's loop.
  */

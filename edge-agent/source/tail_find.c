@@ -21,7 +21,7 @@ struct search {
     uint64_t gap_start_ns, gap_end_ns, until_ns;
     uint64_t named_ns; /* of the open file, which may just have been renamed */
     struct log_facts log; /* the facts that all files share */
-    bool with_marks, passes_gap;
+    bool with_marks, passes_gap, wants_all;
     struct tail_found found;
     uint64_t order; /* of that file, among those with its verdict */
     size_t lost;
@@ -30,10 +30,38 @@ struct search {
     struct log_file first;
     uint64_t second_ns;
     bool met_copy, met_inode, doubts;
+    bool met_place;  /* The open file, or its copy, is still beside the log. */
+    bool met_usual;  /* A file since the place has one of the log's names. */
     bool has_parted; /* The live file only looks as if it had the place. */
 };
 
 /* ---- facts ---- */
+
+/* A copy is made after the place was written, or while it was. Another log with
+ * the same lines began together with this one, or is still being written. */
+static bool may_be_copy(const struct search *s, const struct log_file *f)
+{
+    const struct tail_place *at = &s->tail->at;
+    bool is_young = f->born_ns == 0 || f->born_ns >= at->changed_ns ||
+                    (f->born_ns + LATE_NS >= at->changed_ns &&
+                     f->born_ns > at->born_ns + LATE_NS);
+
+    return is_young && (f->gzip != nullptr || f->changed_ns <= s->gap_end_ns);
+}
+
+/* Other files cause doubt only if the place's file shows that the rotation
+ * gives unknown names. Once that file is gone, only a likeness does. */
+static bool is_suspect(const struct search *s, const struct candidate *c)
+{
+    if (c->is_dated_alike) {
+        return true;
+    }
+    if (s->met_usual) {
+        return false;
+    }
+    return c->kind >= NAME_RENUMBERED || c->is_alike ||
+           (s->met_place && c->may_follow);
+}
 
 static void gather_times(const struct search *s, const struct log_file *f,
                          struct log_facts *is)
@@ -72,6 +100,11 @@ static void gather_times(const struct search *s, const struct log_file *f,
         (s->next->fd < 0 ||
          ns <= smaller_u64(s->next->changed_ns, s->gap_end_ns + LATE_NS));
     is->beyond = ns > s->until_ns;
+    /* A file is compressed after the next one has begun. */
+    if ((f->gzip != nullptr || (is->opaque && !is->reading)) && !is->named &&
+        (is->infixed || is->renumbered || is->alike)) {
+        is->in_gap = is->near_gap = is_after && !is->beyond;
+    }
 }
 
 /* Returns the facts that need no read. */
@@ -83,11 +116,15 @@ static struct log_facts describe(const struct search *s,
     struct log_facts is = s->log;
 
     is.live = c->name == NULL;
-    is.named = is.live || c->kind >= NAME_SERIES;
+    is.named = is.live || c->kind >= NAME_SERIES ||
+               (c->is_denied && f->inode == t->at.inode && f->born_ns != 0 &&
+                f->born_ns == t->at.born_ns);
     is.infixed = c->kind == NAME_INFIXED || c->kind == NAME_SERIES;
     is.renumbered = c->kind == NAME_RENUMBERED;
     is.alike = c->is_alike && !is.named;
-    is.neighbour = c->kind == NAME_NEIGHBOUR;
+    is.suspect = !is.named && is_suspect(s, c);
+    is.heir = !is.named && c->kind != NAME_NEIGHBOUR &&
+              (is.infixed || may_be_copy(s, f));
     is.same_inode =
         is.reading ? tail_has_open_inode(t, f) : f->inode == t->at.inode;
     is.same_size = f->size == t->at.offset;
@@ -134,7 +171,8 @@ static struct trail_match read_content(const struct search *s,
         is->old = old_files_have(&t->old, f, OLD_BY_TIME);
         return m;
     }
-    if (!has_log_name && !is->same_inode && !is->in_gap && !is->near_gap) {
+    if (!has_log_name && !is->same_inode && !is->in_gap && !is->near_gap &&
+        !(is->heir && (!is->reading || follows_cut))) {
         return m;
     }
     if (!is->live) {
@@ -146,7 +184,8 @@ static struct trail_match read_content(const struct search *s,
                         tail_place_is_in(&s->place, f);
     }
     follows_cut &= is->has_place && !is->at_start;
-    if (has_log_name && !is->old && (s->with_marks || follows_cut)) {
+    if (!is->old && ((has_log_name && s->with_marks) ||
+                     ((has_log_name || is->heir) && follows_cut))) {
         tail_trail_sync(t->trail);
         m = tail_trail_match(t->trail, t->at.marks, f);
         is->marked = s->with_marks && m.different > HEADING_LINES_MAX;
@@ -193,6 +232,14 @@ static bool goes_on_differently(const struct search *s,
            !tail_place_is_in(&end, s->next);
 }
 
+static bool is_new_log(const struct search *s)
+{
+    const struct tail_place *at = &s->tail->at;
+
+    return s->next->inode != at->inode ||
+           (at->born_ns != 0 && s->next->born_ns != at->born_ns);
+}
+
 /* Gathers the facts of the log that only its other files show. */
 static void survey(void *arg, struct candidate *c)
 {
@@ -200,25 +247,24 @@ static void survey(void *arg, struct candidate *c)
     struct tail *t = s->tail;
     struct log_facts is = describe(s, c);
     bool has_log_name = is.named || is.infixed;
-    bool is_copy = has_log_name && is.reading && is.same_time &&
+    bool may_be_rotated = has_log_name || (is.heir && c->file.gzip != nullptr);
+    bool is_copy = may_be_rotated && is.reading && is.same_time &&
                    !is.unreadable && log_file_is_copy(&c->file, &t->file);
     bool is_same = is.same_inode && (is.reading || c->is_denied);
 
     if (is_same || (is_copy && !s->met_inode)) {
         snprintf(t->model, sizeof t->model, "%s", c->name);
     }
-    if (c->is_alike && !is_same && c->kind != NAME_NEIGHBOUR) {
+    if (c->is_alike && !is_same && !is.packed) {
         note_alike(s, &c->file);
     }
     s->met_inode |= is_same;
-    s->has_parted |= !is.reading && is.named && is.later && !is.unreadable &&
+    s->met_place |= is_same || is_copy;
+    s->has_parted |= !is.reading && is.later && !is.unreadable &&
+                     (is.named || (may_be_rotated && is_new_log(s))) &&
                      goes_on_differently(s, &c->file);
     s->log.vanished &= !is_copy && !(has_log_name && is.same_inode);
-    s->log.usual_name |= is.named && c->file.changed_ns >= t->at.changed_ns;
-    if (!s->log.rotated && !is.named && is.follows && is.in_gap) {
-        s->log.rotated = c->file.named_ns != c->file.changed_ns ||
-                         tail_place_is_in(&t->at, &c->file);
-    }
+    s->met_usual |= is.named && c->file.changed_ns >= t->at.changed_ns;
 }
 
 static struct search begin(struct tail *t, const struct log_file *live,
@@ -232,6 +278,9 @@ static struct search begin(struct tail *t, const struct log_file *live,
         .tail = t,
         .next = next,
         .place = t->at,
+        /* The search is repeated at each poll until the log goes on. */
+        .wants_all =
+            live->fd >= 0 && (live->size > 0 || (!reading && !t->released)),
         .named_ns = reading && log_file_stat(&now) ? now.named_ns : 0,
         .first = {.named_ns = UINT64_MAX, .born_ns = UINT64_MAX},
         .second_ns = UINT64_MAX,
@@ -241,7 +290,6 @@ static struct search begin(struct tail *t, const struct log_file *live,
         .until_ns = next->inode == live->inode ? UINT64_MAX : next->changed_ns,
         .log = {.reading = reading,
                 .vanished = reading,
-                .rotated = reading,
                 .released = t->released,
                 .at_start = t->at.offset == 0,
                 .truncated = !reading && live->inode == t->at.inode,
@@ -276,7 +324,7 @@ static uint64_t order_in(const struct search *s, enum log_verdict verdict,
     if (verdict == LOG_MARKED) {
         return ~marks;
     }
-    if (verdict == LOG_COPIED) {
+    if (verdict == LOG_COPIED || verdict == LOG_ADOPTED) {
         return ns >= s->gap_start_ns ? ns - s->gap_start_ns : ~ns;
     }
     return c->name == NULL
@@ -322,7 +370,8 @@ static void consider(void *arg, struct candidate *c)
     } else if (rank < LOG_SKIP &&
                (rank != best ? rank < best : order < s->order)) {
         CHECK(!is.unreadable);
-        if (rule->verdict <= LOG_COPIED && !is.live) {
+        if ((rule->verdict <= LOG_COPIED || rule->verdict == LOG_ADOPTED) &&
+            !is.live) {
             snprintf(s->tail->model, sizeof s->tail->model, "%s", c->name);
         }
         log_file_close(&s->found.file);
@@ -337,12 +386,12 @@ static void consider(void *arg, struct candidate *c)
 static bool visit(struct search *s, void (*fn)(void *, struct candidate *))
 {
     const struct tail *t = s->tail;
-    struct rotated_visitor v = {fn, s, t->model, t->at.inode, s->passes_gap};
+    struct rotated_visitor v = {fn, s, t->model, t->at.inode, s->wants_all};
 
     return rotated_each(t->path, &v);
 }
 
-/* The survey judges names by the model, which it may also find. */
+/* The survey classifies names by the model, which it may also find. */
 static void survey_all(struct search *s)
 {
     const struct search before = *s;
@@ -381,7 +430,7 @@ size_t tail_pass_gap(struct tail *t, const struct log_file *live,
 {
     struct search s = begin(t, live, next);
 
-    s.passes_gap = true;
+    s.passes_gap = s.wants_all = true;
     survey_all(&s);
     if (!visit(&s, consider) && !s.log.reading && !s.log.at_start) {
         s.doubts = true;
@@ -419,7 +468,7 @@ bool tail_has_place(const struct tail *t, const struct tail_place *place)
     log_file_close(&live.file);
     if (place != NULL) {
         rotated_each(t->path, &(struct rotated_visitor){look_in, &place, "",
-                                                        place->inode, false});
+                                                        place->inode, true});
     }
     return place == NULL;
 }

@@ -33,7 +33,7 @@ struct tail {
     uint64_t opened_ns; /* when the file was opened */
     uint32_t target;    /* log_target_hash at that time */
     bool released;      /* the file of t->at was deleted, and read to its end */
-    uint64_t cut_inode; /* of the truncated log, while its copy is open; or 0 */
+    uint64_t cut_inode; /* of the log, while a copy of it is open; or 0 */
     struct tail_backlog backlog;
     struct old_files old;
     struct tail_trail *trail;

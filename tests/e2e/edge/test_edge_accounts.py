@@ -258,7 +258,7 @@ def test_several_numbers_of_a_rotated_name_may_change(make_device, tmp_path, is_
 
 @pytest.mark.parametrize("is_link, stem, first_day", [(True, "cam", 1), (False, "cam", 1), (False, "cam-", 1), (False, "cam-", 2)])
 def test_the_files_of_a_neighbouring_log_are_not_read(make_device, tmp_path, is_link, stem, first_day):
-    """Only a link shows that the other camera's number is no part of the log's own names."""
+    """Unless the number ends a word, only a link shows that it is no counter."""
     logs = tmp_path / "logs"
     logs.mkdir()
 
@@ -275,7 +275,7 @@ def test_the_files_of_a_neighbouring_log_are_not_read(make_device, tmp_path, is_
     begin_day(2)
     begin_day(3)
     d.start()
-    assert ("may have lost" in flush(d)) != is_link
+    assert ("may have lost" in flush(d)) == (stem == "cam-")
     assert lines_of(d) == [f"cam1 on day {day}" for day in (1, 2, 3)]
 
 

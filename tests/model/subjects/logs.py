@@ -126,6 +126,27 @@ def rotate_log_by_prefix(w):
     flush(w)
 
 
+@step(weight=1, compression=("none", "prompt"))
+def rotate_log_as_caddy(w, compression):
+    """The agent is off while the log twice gets a name with the time and the reason."""
+    device = w.devices
+    names = [LOG.replace(".log", f"-2020-03-04T10-00-0{n}.120-{why}.log") for n, why in enumerate(("size", "time"))]
+    need(w.logs[0] and not w.troubles and not may_be_full(w))
+    need(not os.path.exists(names[0]) and not os.path.exists(names[0] + ".gz"))
+    need_space_for(w, 6 * LINE_BYTES[3])
+    flush(w)
+    device.stop()
+    for name in names:
+        w.shell.must(f"mv {LOG} {name}")
+        next_tick(pathlib.Path())
+        w.logs[0] = []
+        write_log(w, 3)
+        if compression != "none":
+            w.shell.must(f"sh -c 'gzip -1 < {name} > {name}.gz && rm {name}'")
+    device.start()
+    flush(w)
+
+
 def compress(w, number):
     if os.path.exists(f"{LOG}.{number}"):
         w.shell.must(f"gzip -1 {LOG}.{number}")

@@ -68,6 +68,15 @@ static const struct {
     {"a.log", NULL, "cam1.3.log", "cam1.4.log", NAME_RENUMBERED},
     {"a.log", NULL, "cam1.3.log", "cam2.4.log", NAME_OTHER},
     {"a.log", NULL, "cam-1.3.log", "cam-2.3.log", NAME_OTHER},
+    {"a.log", NULL, "", "a-2027-01-05T10-00-00.120-size.log", NAME_INFIXED},
+    {"a.log", NULL, "a-2027-01-05T10-00-00.120-size.log",
+     "a-2027-01-06T00-00-00.000-time.log", NAME_SERIES},
+    {"a.log", NULL, "a-2027-01-05T10-00-00.120-size.log",
+     "a-admin-2027-01-06T00-00-00.000-size.log", NAME_INFIXED},
+    {"a.log", NULL, "a-20270105.log", "a-20270106-error.log", NAME_INFIXED},
+    {"a.log", "a-20270107-out.log", "a-20270105-out.log",
+     "a-20270106-error.log", NAME_INFIXED},
+    {"a.log", NULL, "", "a-error.log", NAME_OTHER},
     {"a.log", NULL, "yesterday", "yesterday", NAME_OTHER},
 };
 
