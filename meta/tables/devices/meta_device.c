@@ -111,43 +111,41 @@ int meta_device_other_has(struct meta *m, const char *name, const char *text,
     return query_has(q, found);
 }
 
+/* Folders that are named after their devices and have one parent cannot
+ * overlap, so the query passes over those whose IAM resource begins with ?5. */
 /* clang-format off */
 #define SETTING(field)                                                        \
     "iif(json_valid(said), json_extract(said, '$." field "'), NULL)"
-#define SHARING                                                               \
+#define SHARING(among)                                                        \
     "WITH living AS (SELECT name, CAST(settings AS TEXT) AS said"             \
-    " FROM device WHERE name <> ?1 AND (state <> ?4 OR code NOT NULL)" \
-    " AND (?5 = '' OR NOT instr(policy, ?5 || name || '/*\"')))"                          \
+    " FROM " among " name <> ?1 AND (state <> ?4 OR code NOT NULL)"           \
+    " AND (?5 = '' OR NOT instr(policy, ?5 || name || '/*\"')))"              \
     " SELECT name FROM living WHERE " SETTING("bucket") " = ?2 AND"           \
     " (instr(" SETTING("prefix") ", ?3) = 1"                                  \
     " OR instr(?3, " SETTING("prefix") ") = 1) LIMIT 1"
+#define CHANGED                                                               \
+    "device WHERE name IN (SELECT name FROM device INDEXED BY device_by_code" \
+    " WHERE code IS NOT NULL UNION ALL SELECT name FROM device"               \
+    " INDEXED BY device_by_number WHERE number <> 0 AND number > ?6) AND"
 /* clang-format on */
 
-/* Folders that are named after their devices and have one parent cannot
- * overlap, so the settings of those need no parsing. Returns how their IAM
- * resources begin, or "" if @prefix is no such folder. */
-static char *resource_of_parent(const char *name, const char *bucket,
-                                const char *prefix)
+int meta_device_sharing(struct meta *m, const struct meta_device_place *p,
+                        char out[META_DEVICE_MAX + 1], struct err *err)
 {
-    char *resource = mem_printf(":::%s/%s", bucket, prefix);
-    char *own = mem_printf("/%s/", name);
-    size_t len = strlen(resource), own_len = strlen(own);
-    bool is_named = len > own_len && strcmp(resource + len - own_len, own) == 0;
-
-    resource[is_named ? len - own_len + 1 : 0] = '\0';
-    free(own);
-    return resource;
-}
-
-int meta_device_sharing(struct meta *m, const char *name, const char *bucket,
-                        const char *prefix, char out[META_DEVICE_MAX + 1],
-                        struct err *err)
-{
-    char *beside = resource_of_parent(name, bucket, prefix);
+    char *beside = p->parent != nullptr
+                       ? mem_printf(":::%s/%s", p->bucket, p->parent)
+                       : mem_strdup("");
     struct query q =
-        meta_query(m, err,
-                   SQL(SHARING, STRING(name), STRING(bucket), STRING(prefix),
-                       U64(META_DEVICE_REVOKED), STRING(beside)));
+        p->after == 0
+            ? meta_query(m, err,
+                         SQL(SHARING("device WHERE"), STRING(p->name),
+                             STRING(p->bucket), STRING(p->prefix),
+                             U64(META_DEVICE_REVOKED), STRING(beside)))
+            : meta_query(
+                  m, err,
+                  SQL(SHARING(CHANGED), STRING(p->name), STRING(p->bucket),
+                      STRING(p->prefix), U64(META_DEVICE_REVOKED),
+                      STRING(beside), U64(p->after)));
     bool found = query_next(&q);
     int rc;
 
@@ -161,6 +159,15 @@ int meta_device_sharing(struct meta *m, const char *name, const char *bucket,
         return err_set(err, ERR_NOT_FOUND, "no device shares the prefix");
     }
     return rc;
+}
+
+int meta_device_last_number(struct meta *m, uint64_t *out, struct err *err)
+{
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT ifnull(max(number), 0) FROM device WHERE number <> 0"));
+
+    return QUERY_ROW(q, NULL, TO(*out));
 }
 
 static void device_drop(void *row)

@@ -60,13 +60,25 @@ int meta_device_by_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
  * policy. It reads all devices. */
 int meta_device_other_has(struct meta *m, const char *name, const char *text,
                           bool *found, struct err *err);
-/* Gives a device other than @name that is not revoked or has a new code, and
- * whose prefix in
- * @bucket overlaps @prefix, or returns ERR_NOT_FOUND. It reads all devices. */
-[[nodiscard]] int meta_device_sharing(struct meta *m, const char *name,
-                                      const char *bucket, const char *prefix,
+
+struct meta_device_place {
+    const char *name, *bucket, *prefix;
+    /* Unless this is NULL, devices with the prefix PARENT NAME/ do not count.
+     */
+    const char *parent;
+    /* Unless this is 0, only devices with a code or a higher number count, and
+     * no others are read. Only these can have got their places since. */
+    uint64_t after;
+};
+
+/* Gives a device other than p->name that is not revoked or has a new code, and
+ * whose prefix overlaps that of @p, or returns ERR_NOT_FOUND. */
+[[nodiscard]] int meta_device_sharing(struct meta *m,
+                                      const struct meta_device_place *p,
                                       char out[META_DEVICE_MAX + 1],
                                       struct err *err);
+[[nodiscard]] int meta_device_last_number(struct meta *m, uint64_t *out,
+                                          struct err *err);
 /* Lists up to @max devices in name order. The list starts after the name
  * @after, or at the first device if @after is "". Free each element, then the
  * array. */

@@ -71,3 +71,14 @@ def test_at_most_one_of_many_requests_at_once_gets_a_prefix(store):
     assert set(statuses) <= {200, 400} and statuses.count(200) <= 1
     devices = json.loads(store.raw().request("GET", path="/-/devices").body)["devices"]
     assert sum(d["name"].startswith("rival") and d["state"] != "revoked" for d in devices) == statuses.count(200)
+
+
+@pytest.mark.parametrize("group, redeems", [("vans", False), ("trams", True)])
+def test_a_stranger_is_seen_who_comes_into_the_folder_of_a_group_later(store, tmp_path, group, redeems):
+    url = f"https://127.0.0.1:{store.port}"
+    assert not refusal(store, f"group {group} --bucket sensors --seal cluster --prefix {group}/")
+    code = edge_device.edge(store, "enroll", "--group", group, "--uses", "3").split()[-1]
+    assert edge_agent.enroll(tmp_path / "1", url, code, "--name", f"{group}1").returncode == 0
+    own = edge_device.edge(store, "enroll", f"by{group}", "--bucket", "sensors", "--seal", "cluster", f"--prefix={group}/{group}2/a").split()[-1]
+    assert not redeems or edge_agent.enroll(tmp_path / "by", url, own).returncode == 0
+    assert f"and by{group} overlap" in edge_agent.enroll(tmp_path / "2", url, code, "--name", f"{group}2").stderr
