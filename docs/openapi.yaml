@@ -3374,7 +3374,7 @@ components:
         dropped_files: {type: integer, description: Watched files that were dropped from a full disk or for a newer one}
         replaced_files: {type: integer, description: Watched files that had the name of an earlier one}
         vanished_lines: {type: integer, description: Lines that were only in memory when the agent stopped}
-        possible_losses: {type: integer, description: How often a source may have lost its last data in a sudden stop}
+        possible_losses: {type: integer, description: How often a source may have lost data in a sudden stop or with its session at a broker}
         stopped_after_ms: {type: integer, description: "The last such stop came after this time, by the device's clock"}
         stopped_before_ms: {type: integer, description: And before this one}
         repeated_files: {type: integer, description: Watched files that may have been stored twice}

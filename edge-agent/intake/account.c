@@ -161,6 +161,25 @@ void account_expose(struct account *a)
     }
 }
 
+static void enter_doubt(struct account *a, uint64_t after_ms)
+{
+    a->now.doubt_after_ms = after_ms;
+    a->now.doubt_before_ms = clock_real_ms();
+    a->now.untold_doubts++;
+    account_enter(a, ENTRY_DOUBT, 1);
+}
+
+void account_note_lost_session(struct account *a, uint64_t after_ms)
+{
+    CHECK(a->kind == SOURCE_MQTT);
+    enter_doubt(a, after_ms);
+    save(a, true); /* The broker tells it only once. */
+    log_line(LOG_WARN,
+             "the broker has lost the agent's session, with any messages that "
+             "it had queued",
+             "broker", a->name, NULL);
+}
+
 void account_doubt(struct account *a)
 {
     char after[TEXT_TIME_MAX];
@@ -169,10 +188,7 @@ void account_doubt(struct account *a)
         return;
     }
     a->doubted = true;
-    a->now.doubt_after_ms = a->previous_ms;
-    a->now.doubt_before_ms = clock_real_ms();
-    a->now.untold_doubts++;
-    account_enter(a, ENTRY_DOUBT, 1);
+    enter_doubt(a, a->previous_ms);
     log_line(LOG_WARN,
              "a source may have lost data in a sudden stop or a rotation",
              "kind", kind_names[a->kind], "source", a->name, "stopped_after",
@@ -362,9 +378,11 @@ static void tell(const struct account *a, struct buf *fields)
             buf_str(fields, " before");
         }
         buf_printf(fields,
-                   " %s. The agent's log says if rotated lines were left "
-                   "unread; otherwise, suspect a sudden stop.\r\n",
-                   text_iso8601(s->doubt_before_ms, before));
+                   " %s. The agent's log says if %s; otherwise, suspect a "
+                   "sudden stop.\r\n",
+                   text_iso8601(s->doubt_before_ms, before),
+                   a->kind == SOURCE_MQTT ? "the broker has lost the session"
+                                          : "rotated lines were left unread");
     }
     if (s->untold_absent > 0 && account_absent(a) > 0) {
         begin_notice(a, fields);

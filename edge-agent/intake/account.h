@@ -133,6 +133,8 @@ void account_set_held(struct account *a, struct account_held held);
 void account_expose(struct account *a);
 /* Notes that the previous run's end may have lost something, once a start. */
 void account_doubt(struct account *a);
+/* Notes that a broker has lost the session that it still had at @after_ms. */
+void account_note_lost_session(struct account *a, uint64_t after_ms);
 /* Notes that a log lacks lines that were stored. @is_same_log says that it
  * cannot be a new log which begins alike. */
 void account_note_lost_end(struct account *a, bool is_same_log);

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,8 +19,8 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/rng.h"
-#include "base/text.h"
 #include "base/threads/loop.h"
 #include "crypto/digest.h"
 #include "edge-agent/agent.h"
@@ -32,8 +31,11 @@
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/mqtt/mqtt_backlog.h"
 #include "edge-agent/mqtt/mqtt_credentials.h"
+#include "edge-agent/mqtt/mqtt_names.h"
 #include "edge-agent/mqtt/mqtt_session.h"
+#include "edge-agent/mqtt/mqtt_subscriptions.h"
 #include "edge-agent/mqtt/mqtt_topics.h"
+#include "edge-agent/mqtt/mqtt_url.h"
 #include "edge-agent/mqtt/mqtt_wire.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/spool/spool_refused.h"
@@ -43,13 +45,7 @@
 #define ANSWER_MS (20 * 1000) /* to connect, and until it took us */
 #define PING_MS (MQTT_KEEP_ALIVE_S * 1000 / 2)
 #define PAUSE_MAX_MS (60 * 1000)
-#define NAME_TAIL 12 /* hex digits of number and CRC */
-#define NAME_CRC 8
-#define PORT 1883u
-#define TLS_PORT 8883u
 #define ERROR_MAX 256
-/* AWS IoT Core disconnects a client that names more topics in one packet. */
-#define SUBSCRIBE_TOPICS_MAX 8u
 /* Objects of gathered readings bring their marks out of order, by at most
  * INTAKE_MARKS_MAX places. */
 #define SEEN_SLOTS (MQTT_SEEN + INTAKE_MARKS_MAX)
@@ -74,7 +70,7 @@ struct mqtt {
     struct account *account;
     struct mqtt_session session;
     struct mqtt_topics topics;
-    const char *bucket, *prefix;
+    struct mqtt_names names;
     struct uplink_url url;
     struct mqtt_login login;
     struct mqtt_credentials credentials;
@@ -87,7 +83,9 @@ struct mqtt {
     uint64_t connection;     /* their count */
     struct loop_timer timer; /* the phase's; pings; the next try */
     unsigned failures;
-    unsigned subacks_due;
+    struct mqtt_subscriptions subscriptions;
+    /* When the broker last had a session with subscriptions, or 0. */
+    uint64_t session_ms;
     size_t address; /* of those that its name has, the one to try */
     size_t untried; /* of those, in this attempt */
     bool heard;     /* since the last ping */
@@ -96,8 +94,7 @@ struct mqtt {
     struct list_node kept;     /* as they came */
     uint64_t seen[SEEN_SLOTS]; /* marks of messages last taken */
     size_t seen_at;
-    uint64_t taken, repeats, refused;
-    uint64_t unnumbered; /* messages of quality 0 that got a name */
+    uint64_t taken, repeats, refused, skipped;
     struct mqtt_backlog backlog;
     char error[ERROR_MAX];
 };
@@ -124,6 +121,7 @@ static void disconnect(struct mqtt *m)
     buf_free(&m->in);
     buf_free(&m->out);
     m->skip = 0;
+    mqtt_subscriptions_end(&m->subscriptions);
     m->phase = AWAY;
     m->backlog.refused = m->backlog.asking = m->backlog.quiet = false;
 }
@@ -224,14 +222,6 @@ static void flush(struct mqtt *m)
 
 /* ---- what was taken before ---- */
 
-/* Number, topic and bytes. A broker may give the same number to the next
- * message of the same, once it was acknowledged: that one comes as new at
- * first. */
-static uint64_t mark_of(uint16_t id, uint32_t topic_crc, uint32_t crc)
-{
-    return (uint64_t)id << 32 | (uint32_t)(crc + topic_crc * 0x9e3779b9u);
-}
-
 static void remember(void *arg, uint64_t mark)
 {
     struct mqtt *m = arg;
@@ -258,34 +248,12 @@ static void forget(struct mqtt *m, uint64_t mark)
     }
 }
 
-/* "BUCKET/PREFIXtopic/TIME-" and the digits that tell it. */
-static bool read_name(const struct mqtt *m, const char *key, size_t len,
-                      uint64_t *mark)
-{
-    size_t skip = strlen(m->bucket) + 1 + strlen(m->prefix);
-    const char *slash = memrchr(key, '/', len);
-    uint8_t tail[NAME_TAIL / 2];
-    size_t end = slash != NULL ? (size_t)(slash - key) : 0;
-    uint32_t crc;
-
-    if (end <= skip || len < end + 2 + NAME_TAIL ||
-        key[len - NAME_TAIL - 1] != '-' ||
-        !text_unhex(key + len - NAME_TAIL, NAME_TAIL, tail, sizeof tail)) {
-        return false;
-    }
-    crc = (uint32_t)tail[2] << 24 | (uint32_t)tail[3] << 16 |
-          (uint32_t)tail[4] << 8 | tail[5];
-    *mark = mark_of((uint16_t)(tail[0] << 8 | tail[1]),
-                    crc32c(0, key + skip, end - skip),
-                    crc ^ mqtt_session_mask(&m->session, key, len - NAME_CRC));
-    return true;
-}
-
 static void remember_object(void *arg, const struct spool_object *o)
 {
+    const struct mqtt *m = arg;
     uint64_t mark;
 
-    if (read_name(arg, o->key, o->key_len, &mark)) {
+    if (mqtt_names_read(&m->names, o->key, o->key_len, &mark)) {
         remember(arg, mark);
     }
     intake_marks(o, remember, arg);
@@ -360,6 +328,23 @@ static bool adopt(struct mqtt *m, uint64_t mark)
     return false;
 }
 
+/* Until its PUBACK, an identifier belongs to one message (section 2.3.1). That
+ * one PUBACK also answers a repeat: a second might meet the next message. */
+static bool is_unanswered_repeat(const struct mqtt *m,
+                                 const struct mqtt_packet *p)
+{
+    if (!p->repeated) {
+        return false;
+    }
+    LIST_EACH (node, &m->kept) {
+        const struct kept *k = LIST_OF(node, struct kept, node);
+        if (k->id == p->id && k->connection == m->connection) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Nothing is to be kept of it. */
 static void acknowledge(struct mqtt *m, uint16_t id)
 {
@@ -390,31 +375,6 @@ static void on_kept(void *arg, int code, const char *why)
     forget_kept(k);
     if (heard) {
         hand_back(m, why);
-    }
-}
-
-/* BUCKET/PREFIXtopic/TIME-NUMBERCRC */
-static void name_it(struct mqtt *m, const struct mqtt_packet *p, uint32_t crc,
-                    struct buf *out)
-{
-    char time[TEXT_TIME_MAX];
-
-    buf_printf(out, "%s/%s", m->bucket, m->prefix);
-    buf_append(out, p->topic, p->topic_len);
-    buf_char(out, '/');
-    text_iso8601(clock_real_ms(), time);
-    for (const char *c = time; *c != '\0'; c++) {
-        if (*c != '-' && *c != ':') {
-            buf_char(out, *c);
-        }
-    }
-    buf_printf(out, "-%04x", p->id);
-    if (p->qos == 0) { /* they have no number, and are never repeated */
-        buf_printf(out, "%08x.%llu", (unsigned)rng_u64(),
-                   (unsigned long long)m->unnumbered++);
-    } else {
-        buf_printf(out, "%08x",
-                   crc ^ mqtt_session_mask(&m->session, out->data, out->len));
     }
 }
 
@@ -463,7 +423,7 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
                          const uint8_t *bytes)
 {
     uint32_t crc = crc32c(0, bytes, p->bytes_left);
-    uint64_t mark = mark_of(p->id, crc32c(0, p->topic, p->topic_len), crc);
+    uint64_t mark = mqtt_mark(p->id, crc32c(0, p->topic, p->topic_len), crc);
     struct buf name = {0};
     struct err err = {{0}};
     struct kept *k;
@@ -488,7 +448,7 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
         k->topic = mem_strndup(p->topic, p->topic_len);
         account_expose(m->account);
     }
-    name_it(m, p, crc, &name);
+    mqtt_names_make(&m->names, p, crc, &name);
     code = keep(m, &name, bytes, p->bytes_left, k, &err);
     buf_free(&name);
     if (code == 0) {
@@ -509,34 +469,11 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
 
 /* ---- packets ---- */
 
-static void subscribe(struct mqtt *m)
+static void come_up(struct mqtt *m)
 {
-    const struct mqtt_session *s = &m->session;
-    uint16_t id = 0;
-
-    m->phase = SUBSCRIBE;
-    m->subacks_due = 0;
-    for (size_t i = 0; i < s->removed_count; i++) {
-        mqtt_put_unsubscribe(&m->out, ++id, s->removed[i]);
-    }
-    for (size_t i = 0; i < s->topics->count; i += SUBSCRIBE_TOPICS_MAX) {
-        mqtt_put_subscribe(&m->out, ++id, s->topics->items + i,
-                           MIN(s->topics->count - i, SUBSCRIBE_TOPICS_MAX));
-        m->subacks_due++;
-    }
+    mqtt_subscriptions_prune(&m->subscriptions, &m->session, &m->out);
     flush(m);
-}
-
-static void take_suback(struct mqtt *m, const struct mqtt_packet *p)
-{
-    CHECK(m->subacks_due > 0);
-    if (p->code != 0) {
-        fail(m, "the broker refused the subscription to a --mqtt-topic");
-        return;
-    }
-    if (--m->subacks_due > 0) {
-        return;
-    }
+    m->session_ms = clock_real_ms();
     m->phase = UP;
     m->failures = 0;
     m->error[0] = '\0';
@@ -544,17 +481,66 @@ static void take_suback(struct mqtt *m, const struct mqtt_packet *p)
     loop_timer_set(m->loop, &m->timer, PING_MS);
 }
 
+static void subscribe(struct mqtt *m, bool has_session)
+{
+    if (!has_session) {
+        if (m->session_ms != 0) {
+            account_note_lost_session(m->account, m->session_ms);
+        }
+        m->session_ms = 0;
+        mqtt_session_set_held(&m->session, false);
+    }
+    m->phase = SUBSCRIBE;
+    mqtt_subscriptions_begin(&m->subscriptions, &m->session, &m->out);
+    flush(m);
+    if (m->subscriptions.answers_due == 0) {
+        come_up(m);
+    }
+}
+
+/* A broker refuses a filter in its SUBACK, or by closing the connection. */
+static void fail_at_broker(struct mqtt *m, const char *why)
+{
+    bool is_refusal = m->phase == SUBSCRIBE;
+
+    fail(m, why);
+    if (is_refusal && m->session.filters.is_wider) {
+        log_line(LOG_WARN,
+                 "the broker has not allowed one filter for the topics that "
+                 "overlap, so it may send their messages twice",
+                 "broker", m->url.authority, NULL);
+        mqtt_session_narrow(&m->session);
+    }
+}
+
+static void take_suback(struct mqtt *m, const struct mqtt_packet *p)
+{
+    if (p->code != 0) {
+        mqtt_session_set_held(&m->session, false);
+        fail_at_broker(m,
+                       "the broker refused the subscription to a --mqtt-topic");
+        return;
+    }
+    if (m->subscriptions.answers_due == 1 && m->phase == SUBSCRIBE) {
+        mqtt_session_set_held(&m->session, true); /* Its write is no pause. */
+    }
+    mqtt_subscriptions_answered(&m->subscriptions);
+    if (m->subscriptions.answers_due == 0 && m->phase == SUBSCRIBE) {
+        come_up(m);
+    }
+}
+
 static void take_answer(struct mqtt *m, const struct mqtt_packet *p)
 {
     char why[ERROR_MAX];
 
     if (p->type == MQTT_CONNACK && m->phase == GREET && p->code == 0) {
-        subscribe(m);
+        subscribe(m, p->has_session);
     } else if (p->type == MQTT_CONNACK && m->phase == GREET) {
         snprintf(why, sizeof why, "the broker refused the connection: %s",
                  mqtt_refusal(p->code));
         fail(m, why);
-    } else if (p->type == MQTT_SUBACK && m->phase == SUBSCRIBE) {
+    } else if (p->type == MQTT_SUBACK && m->subscriptions.answers_due > 0) {
         take_suback(m, p);
     } else if (p->type == MQTT_PINGRESP) {
         m->backlog.exists &= !m->backlog.quiet;
@@ -562,6 +548,36 @@ static void take_answer(struct mqtt *m, const struct mqtt_packet *p)
     } else if (p->type != MQTT_UNSUBACK) {
         fail(m, "the broker sent an unexpected packet");
     }
+}
+
+/* Takes a message whose head has @used bytes. Returns how many it has used in
+ * all, or 0 if more must come first. */
+static size_t take_publish(struct mqtt *m, const struct mqtt_packet *p,
+                           size_t used)
+{
+    bool is_long = p->bytes_left > MQTT_MESSAGE_MAX;
+    struct err why;
+
+    if (!is_long && m->in.len - used < p->bytes_left) {
+        return 0;
+    }
+    m->skip = p->bytes_left;
+    if (is_unanswered_repeat(m, p)) {
+        m->repeats++;
+    } else if (mqtt_subscriptions_skip(&m->subscriptions, &m->session, p,
+                                       m->topics.connected_ms != 0)) {
+        m->skipped++;
+        acknowledge(m, p->id);
+    } else if (is_long) {
+        err_set(&why, 0, "the message is longer than %u bytes",
+                MQTT_MESSAGE_MAX);
+        refuse(m, p, why.text);
+    } else {
+        m->skip = 0;
+        take_message(m, p, m->in.data + used);
+        return used + p->bytes_left;
+    }
+    return used;
 }
 
 /* Use what came: false when there must be more. A session that was kept may
@@ -590,23 +606,8 @@ static bool take(struct mqtt *m)
             take_answer(m, &p);
         } else if (used > 0 && m->phase < SUBSCRIBE) {
             fail(m, "the broker sent an unexpected packet");
-        } else if (used > 0 &&
-                   (p.retained ||
-                    mqtt_session_unwanted(&m->session, p.topic, p.topic_len))) {
-            m->skip = p.bytes_left;
-            acknowledge(m, p.id);
-        } else if (used > 0 && p.bytes_left > MQTT_MESSAGE_MAX) {
-            struct err why;
-
-            err_set(&why, 0, "the message is longer than %u bytes",
-                    MQTT_MESSAGE_MAX);
-            m->skip = p.bytes_left;
-            refuse(m, &p, why.text);
-        } else if (used > 0 && m->in.len - used >= p.bytes_left) {
-            take_message(m, &p, m->in.data + used);
-            used += p.bytes_left;
-        } else {
-            used = 0;
+        } else if (used > 0) {
+            used = take_publish(m, &p, used);
         }
     }
     if (m->phase == AWAY || used == 0) {
@@ -678,7 +679,7 @@ static void on_ready(struct loop_fd *f, uint32_t events)
         flush(m);
     }
     if (receive(m, &err) != 0) {
-        fail(m, err.text);
+        fail_at_broker(m, err.text);
         return;
     }
     while (take(m)) {
@@ -748,6 +749,10 @@ static void on_timer(struct loop_timer *t)
         fail(m, "the broker does not answer");
     } else {
         m->heard = m->backlog.exists = false;
+        m->session_ms = clock_real_ms();
+        if (list_empty(&m->kept)) { /* No queue delays what that brings. */
+            mqtt_subscriptions_renew(&m->subscriptions, &m->session, &m->out);
+        }
         mqtt_put_ping(&m->out);
         flush(m);
         loop_timer_set(m->loop, t, PING_MS);
@@ -790,41 +795,6 @@ void mqtt_collect(struct mqtt *m, struct unspooled_debt *debt)
 
 /* ---- life ---- */
 
-/* "mqtt://HOST[:PORT]", or mqtts */
-static int parse_url(struct mqtt *m, const struct agent_config *c,
-                     struct err *err)
-{
-    bool tls = text_starts(c->mqtt, "mqtts://");
-    unsigned port = tls ? TLS_PORT : PORT;
-    const char *host;
-    char *http;
-    int code;
-
-    if (strchr(c->mqtt, '@') != NULL) { /* a password must not be printed */
-        return err_set(err, ERR_BAD_INPUT,
-                       "--mqtt: give the user and the password in "
-                       "--mqtt-login-file, not in the URL");
-    }
-    if (!tls && !text_starts(c->mqtt, "mqtt://")) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "--mqtt %s: expected mqtt://HOST[:PORT] or mqtts://HOST[:PORT]",
-            c->mqtt);
-    }
-    host = strstr(c->mqtt, "//") + 2;
-    http = mem_printf("%s//%s", tls ? "https:" : "http:", host);
-    code = uplink_url_parse(http, c->insecure, &m->url, err);
-    /* The colons in the brackets of an IPv6 address begin no port. */
-    if (code == 0 &&
-        strchr(*host == '[' ? strchrnul(host, ']') : host, ':') == NULL) {
-        m->url.port = (uint16_t)port;
-        snprintf(m->url.authority, sizeof m->url.authority, "%.*s:%u",
-                 (int)strcspn(host, "/"), host, port);
-    }
-    free(http);
-    return code == 0 ? 0 : err_wrap(err, code, "--mqtt");
-}
-
 int mqtt_new(struct loop *loop, struct intake *in, struct keep *keep,
              const struct agent_config *c, struct mqtt **out, struct err *err)
 {
@@ -833,14 +803,14 @@ int mqtt_new(struct loop *loop, struct intake *in, struct keep *keep,
 
     m->loop = loop;
     m->intake = in;
-    m->bucket = c->bucket;
-    m->prefix = c->prefix;
+    m->names = (struct mqtt_names){
+        .bucket = c->bucket, .prefix = c->prefix, .session = &m->session};
     m->fd.fd = -1;
     list_init(&m->kept);
     loop_timer_init(&m->timer, on_timer);
     code = mqtt_topics_init(&m->topics, c, keep, err);
     if (code == 0) {
-        code = parse_url(m, c, err);
+        code = mqtt_url_parse(c, &m->url, err);
     }
     if (code == 0) {
         code = mqtt_credentials_init(&m->credentials, c, m->url.tls, err);
@@ -851,10 +821,16 @@ int mqtt_new(struct loop *loop, struct intake *in, struct keep *keep,
     }
     m->account =
         accounts_open(intake_accounts(in), SOURCE_MQTT, m->url.authority);
-    mqtt_session_open(&m->session, c->data, m->account->previous_ms == 0,
-                      &m->topics.all);
-    m->login.client =
-        *c->mqtt_client != '\0' ? c->mqtt_client : m->session.client;
+    mqtt_session_open(
+        &m->session,
+        &(struct mqtt_session_settings){c->data, m->url.authority,
+                                        c->mqtt_client, &m->topics.all},
+        m->account->previous_ms == 0);
+    /* Stored messages also prove a session that the file does not record. */
+    if (m->session.exists || m->account->now.count[ENTRY_STORED] > 0) {
+        m->session_ms = larger_u64(m->account->previous_ms, 1);
+    }
+    m->login.client = mqtt_session_client(&m->session);
     m->login.keep_alive_s = MQTT_KEEP_ALIVE_S;
     remember_held(m);
     loop_timer_set(loop, &m->timer, 0);
@@ -889,6 +865,7 @@ void mqtt_status(const struct mqtt *m, struct json_writer *w)
     json_write_u64(w, "mqtt_taken", m->taken);
     json_write_u64(w, "mqtt_repeated", m->repeats);
     json_write_u64(w, "mqtt_refused", m->refused);
+    json_write_u64(w, "mqtt_skipped", m->skipped);
 }
 
 void mqtt_outages(const struct mqtt *m, struct outages *out)

@@ -12,9 +12,10 @@
  * The name ends in the time, the number (4 hex digits, 0 with quality 0) and
  * the CRC32C, which is masked (mqtt_session.h).
  *
- * Retained messages, which a broker sends again at each subscription, are left
- * alone. What can never be an object is logged, counted and acknowledged; when
- * the spool is full the connection is closed, and the broker waits.
+ * The retained messages that a new subscription brings are skipped and counted
+ * (mqtt_subscriptions.h). What can never be an object is logged, counted and
+ * acknowledged; when the spool is full the connection is closed, and the broker
+ * waits. A session that the broker has lost is a possible loss.
  *
  * The agent has its own client because libmosquitto acknowledges a message
  * before the program has handled it, and so before it is durable.

@@ -271,14 +271,20 @@ bool mqtt_topic_valid(const char *filter)
     return true;
 }
 
-bool mqtt_topic_matches(const char *filter, const char *topic, size_t len)
+const char *mqtt_topic_unshared(const char *filter)
 {
-    const char *end = topic + len;
     const char *shared = text_starts(filter, "$share/")
                              ? strchr(filter + strlen("$share/"), '/')
                              : NULL;
 
-    filter = shared != NULL ? shared + 1 : filter;
+    return shared != NULL && shared[1] != '\0' ? shared + 1 : filter;
+}
+
+bool mqtt_topic_matches(const char *filter, const char *topic, size_t len)
+{
+    const char *end = topic + len;
+
+    filter = mqtt_topic_unshared(filter);
     if (len > 0 && *topic == '$' && *filter != '$') {
         return false; /* section 4.7.2 */
     }
@@ -294,4 +300,15 @@ bool mqtt_topic_matches(const char *filter, const char *topic, size_t len)
         }
     }
     return *filter == '#' || topic == end;
+}
+
+bool mqtt_topic_matches_any(char *const *filters, size_t count,
+                            const char *topic, size_t len)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (mqtt_topic_matches(filters[i], topic, len)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -64,8 +64,13 @@ void mqtt_put_disconnect(struct buf *out);
 
 /* A filter with + and # where they may stand (section 4.7.1). */
 bool mqtt_topic_valid(const char *filter);
-/* Returns true if the valid @filter covers the @topic of @len bytes. A shared
- * subscription, "$share/GROUP/FILTER", covers what FILTER does. */
+/* Returns the FILTER of a shared subscription, "$share/GROUP/FILTER", or else
+ * @filter. */
+const char *mqtt_topic_unshared(const char *filter);
+/* Returns true if the valid @filter, shared or not, covers the @topic of @len
+ * bytes. */
 bool mqtt_topic_matches(const char *filter, const char *topic, size_t len);
+bool mqtt_topic_matches_any(char *const *filters, size_t count,
+                            const char *topic, size_t len);
 
 #endif

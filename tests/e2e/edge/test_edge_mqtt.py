@@ -367,17 +367,16 @@ def test_a_repeat_is_taken_once(make_agent, tmp_path):
 
 
 def test_acknowledgements_come_in_the_order_of_the_messages(make_agent):
-    """A retained message is left alone at once: it waits for the one before."""
+    """A message that is refused at once waits for the one before."""
     with listening() as listener:
         wires = []
         first = accept(listener, wires)
         a = make_agent(listener.getsockname()[1])
         first.join()
-        wires[0].socket.sendall(b"".join(
-            kind + b"\x0e\0\x09sensors/a\0" + bytes([number]) + b"x"
-            for number, kind in enumerate((b"\x32", b"\x33", b"\x32"), 1)))
+        long = b"\x32\xd5\x0f\x07\xd0" + b"t" * 2000 + b"\0\2x"
+        wires[0].socket.sendall(b"\x32\x0e\0\x09sensors/a\0\1x" + long + b"\x32\x0e\0\x09sensors/a\0\3x")
         assert [wires[0].acknowledged() for _ in range(3)] == [1, 2, 3]
-        assert a.status()["mqtt_taken"] == 2
+        assert (a.status()["mqtt_taken"], a.status()["mqtt_refused"]) == (2, 1)
 
 
 def test_equal_messages_without_numbers_are_objects_each(make_agent):

@@ -2,6 +2,7 @@
 import socket
 import struct
 import subprocess
+import weakref
 
 from rig import util
 from rig.server import free_port
@@ -48,15 +49,18 @@ class Broker:
 
 
 class Wire:
-    """One connection of a broker, byte by byte."""
+    """One connection of a broker, byte by byte. The agent subscribes only in its first one."""
+
+    sessions = weakref.WeakSet()  # listeners
 
     def __init__(self, listener, subscribes=True):
         self.socket = listener.accept()[0]
         self.socket.settimeout(30)
         assert self.packet()[0] == 0x10
         self.socket.sendall(b"\x20\x02\x01\x00")
-        if not subscribes:
+        if not subscribes or listener in self.sessions:
             return
+        self.sessions.add(listener)
         first, body = self.packet()
         assert first == 0x82 and body[2:] == b"\0\x09sensors/#\x01"
         self.socket.sendall(b"\x90\x03" + body[:2] + b"\x01")
@@ -73,9 +77,9 @@ class Wire:
         first, length = self.exactly(2)
         return first, self.exactly(length)
 
-    def publish(self, number, body, again=False):
+    def publish(self, number, body, again=False, retained=False):
         rest = b"\0\x09sensors/a" + struct.pack(">H", number) + body
-        self.socket.sendall(bytes([0x3a if again else 0x32, len(rest)]) + rest)
+        self.socket.sendall(bytes([0x32 | 8 * again | retained, len(rest)]) + rest)
 
     def acknowledged(self):
         first, body = self.packet()
