@@ -42,6 +42,7 @@ static const struct {
     [ENTRY_DISCARDED] = {TERM_LOST, LOSS_MESSAGE, false},
     [ENTRY_VANISHED] = {TERM_LOST, LOSS_VANISHED, false},
     [ENTRY_LOG_LOST] = {TERM_NONE, LOSS_LOG, false},
+    [ENTRY_RESERVED] = {TERM_NONE, LOSS_KINDS, true},
     [ENTRY_REPEATED] = {TERM_NONE, LOSS_REPEATED, false},
     [ENTRY_DOUBT] = {TERM_NONE, LOSS_POSSIBLE, false},
 };

@@ -49,6 +49,7 @@ enum entry_kind {
     ENTRY_VANISHED,   /* a line was only in memory when the agent stopped */
     /* The others are events, and no items. */
     ENTRY_LOG_LOST, /* a file of a log is gone with unread lines */
+    ENTRY_RESERVED, /* nothing counts here, but the file has this place */
     ENTRY_REPEATED, /* a file was stored again, to be safe */
     ENTRY_DOUBT,    /* a sudden stop may have lost something */
     ENTRY_KINDS

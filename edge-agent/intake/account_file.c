@@ -24,6 +24,8 @@ static const struct small_format format = {
     .sum = SMALL_FILE_SUM_LAST,
     .reserve_bytes_max = SIZE_MAX};
 
+static_assert(ENTRY_KINDS == 10, "the files on devices have ten counts");
+
 static uint64_t number(struct small_codec *c, uint64_t value)
 {
     return small_file_number(c, value, UINT64_MAX);
