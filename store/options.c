@@ -198,7 +198,9 @@ const struct config_row server_table[] = {
         "How often a large store removes the traces of erasures. With 0, it "
         "starts at once for each. Give all servers the same value."),
     ROW("upload-expiry", DURATION, upload_expiry_ms, "7d", 100, 3650 * DAY,
-        "TIME", "Age at which unfinished multipart uploads are aborted."),
+        "TIME",
+        "Abort a multipart upload that has got no part for this long, unless a "
+        "lifecycle rule selects it."),
     ROW("lifecycle-interval", DURATION, lifecycle_interval_ms, "1h", 100, DAY,
         "TIME", "How often expired objects are removed."),
     ROW("log-interval", DURATION, log_interval_ms, "5m", 100, DAY, "TIME",

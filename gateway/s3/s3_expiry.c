@@ -58,8 +58,7 @@ void s3_expiry_reply_stored(struct request *r, const char *etag)
 
 void s3_expiry_reply_upload(struct request *r, uint64_t begun_ms)
 {
-    const struct upload_end end = upload_end_of(
-        rules_of(r), r->store->options->upload_expiry_ms, r->key, begun_ms);
+    const struct upload_end end = upload_end_of(rules_of(r), r->key, begun_ms);
     char date[TEXT_TIME_MAX];
     struct buf id = {0};
 

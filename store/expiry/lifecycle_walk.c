@@ -786,8 +786,7 @@ static int see_upload(void *arg, const struct walk_item *item, struct err *err)
     struct round *r = arg;
     struct store *store = r->w->store;
     const struct upload_end end =
-        upload_end_of(&r->by.rules, store->options->upload_expiry_ms, e->name,
-                      e->modified_ms);
+        upload_end_of(&r->by.rules, e->name, e->modified_ms);
     int rc;
 
     if (end.rule == NULL || end.at_ms > r->now_ms || !may_expire(r)) {

@@ -32,7 +32,7 @@ struct janitor {
     struct garbage garbage;
     uint64_t garbage_at_ms, uploads_at_ms;
     uint64_t buckets_at_ms;
-    size_t ruled_uploads; /* old ones that it has left to lifecycle rules */
+    size_t spared_uploads; /* old ones with a lifecycle rule or a recent part */
     struct metric *uploads_aborted;
 };
 
@@ -48,16 +48,13 @@ static void abort_upload(struct janitor *j, const struct meta_upload *upload,
                          uint64_t now_ms)
 {
     struct store *store = j->store;
-    const struct upload_end end =
-        upload_end_of(NULL, store->options->upload_expiry_ms, upload->key,
-                      upload->created_ms);
     struct err err = {{0}};
     int rc;
 
     if (!job_goes_on(j->job) || !store_may_delete(store, NULL)) {
         return;
     }
-    if (end.at_ms > now_ms) {
+    if (upload->created_ms + store->options->upload_expiry_ms > now_ms) {
         deletion_refuse(
             DELETER_EXPIRY, 0,
             "an upload in the bucket %s is listed as abandoned, but "
@@ -87,19 +84,19 @@ static void abort_old_uploads(struct janitor *j)
         return;
     }
     rc = meta_uploads_older(store->meta, now - store->options->upload_expiry_ms,
-                            j->ruled_uploads + BATCH, &uploads, &count, &err);
+                            j->spared_uploads + BATCH, &uploads, &count, &err);
     if (rc != 0) {
         complain("could not list the abandoned uploads", rc, &err);
         return;
     }
-    j->ruled_uploads = 0;
+    j->spared_uploads = 0;
     for (size_t i = 0; i < count; i++) {
-        bool is_ruled = true; /* unless it is known not to be */
+        uint64_t end_ms;
 
-        rc = upload_end_is_ruled(store, &uploads[i], &is_ruled, &err);
-        complain("could not read the lifecycle rules for an upload", rc, &err);
-        j->ruled_uploads += is_ruled;
-        if (!is_ruled) {
+        rc = upload_end_by_expiry(store, &uploads[i], &end_ms, &err);
+        complain("could not tell whether an upload is abandoned", rc, &err);
+        j->spared_uploads += end_ms > now;
+        if (end_ms <= now) {
             abort_upload(j, &uploads[i], now);
         }
         meta_upload_free(&uploads[i]);

@@ -318,7 +318,6 @@ static void see_partitions(struct bucket_survey *b)
 static int see_aborts(struct bucket_survey *b, struct err *err)
 {
     struct survey *s = b->survey;
-    uint64_t expiry_ms = s->store->options->upload_expiry_ms;
     struct meta_cursor c =
         meta_cursor_uploads(s->store->meta, b->bucket.name, "");
     enum due_wait wait = wait_of_bucket(b);
@@ -327,7 +326,7 @@ static int see_aborts(struct bucket_survey *b, struct err *err)
     for (size_t n = 0; n < SAMPLE_UPLOADS && (e = meta_cursor_next(&c)) != NULL;
          n++) {
         const struct upload_end end =
-            upload_end_of(&b->rules, expiry_ms, e->name, e->modified_ms);
+            upload_end_of(&b->rules, e->name, e->modified_ms);
 
         if (end.rule != nullptr) {
             note(s, DUE_LIFECYCLE, wait, b->bucket.name, end.at_ms);
@@ -450,13 +449,13 @@ static int see_uploads(struct survey *s, struct err *err)
 
     for (size_t i = 0; i < count; i++) {
         const struct meta_upload *u = &list[i];
-        bool is_ruled = true;
+        uint64_t end_ms;
 
-        note_error(s, upload_end_is_ruled(s->store, u, &is_ruled, err), err);
-        if (!is_ruled) {
+        note_error(s, upload_end_by_expiry(s->store, u, &end_ms, err), err);
+        if (end_ms <= s->now_ms) {
             note(s, DUE_JANITOR,
                  s->may_delete ? DUE_WAITS_NOT : DUE_WAITS_PAUSE, u->bucket,
-                 upload_end_of(NULL, expiry_ms, u->key, u->created_ms).at_ms);
+                 end_ms);
         }
         meta_upload_free(&list[i]);
     }

@@ -2,6 +2,7 @@
 import datetime
 
 from rig.util import eventually, refused
+from rig.year import Year
 
 
 def put_rule(s3, bucket, **rule):
@@ -25,6 +26,32 @@ def test_a_rule_wins_over_the_servers_default(make_server):
     assert datetime.timedelta(days=30) <= told["AbortDate"] - kept["Initiated"] <= datetime.timedelta(days=31)
     s3.delete_bucket_lifecycle(Bucket="films")
     eventually(lambda: not uploads())
+
+
+def test_the_age_of_an_upload_counts_from_its_last_part(tmp):
+    year = Year(tmp)
+
+    def put_part(key, number):
+        assert year.request("PUT", "films", key, query={"uploadId": ids[key], "partNumber": str(number)}, body=b"x").status == 200
+
+    def uploads():
+        return [e.findtext("Key") for e in year.request("GET", "films", query={"uploads": ""}).xml.iter("Upload")]
+
+    try:
+        year.go_to(0)
+        year.request("PUT", "films")
+        ids = {key: year.request("POST", "films", key, query={"uploads": ""}).xml.findtext("UploadId") for key in ("busy", "idle")}
+        for key in ids:
+            put_part(key, 2)
+        year.go_to(5)
+        put_part("busy", 1)
+        year.go_to(10)
+        eventually(lambda: "idle" not in uploads())
+        assert uploads() == ["busy"]
+        year.go_to(13)
+        eventually(lambda: not uploads())
+    finally:
+        year.server.close()
 
 
 def test_a_rule_demands_no_more_tags_than_an_object_has(s3, bucket):
