@@ -21,6 +21,19 @@ bool init_segment_is_named(const char *key, size_t len)
     return memmem(key + at, len - at, "init", strlen("init")) != NULL;
 }
 
+bool init_segment_is_clearly_named(const char *key)
+{
+    const char *name = key + init_segment_folder_len(key, strlen(key));
+
+    for (const char *at = name; (at = strstr(at, "init")) != nullptr; at++) {
+        if ((at == name || !isalpha((unsigned char)at[-1])) &&
+            !isalpha((unsigned char)at[strlen("init")])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool init_segment_is_content(const uint8_t *bytes, size_t len)
 {
     bool has_tracks = false;

@@ -16,6 +16,8 @@
 
 /* Returns true if the last part of the key contains "init". */
 bool init_segment_is_named(const char *key, size_t len);
+/* Returns true if "init" is a word of its own there, unlike in "trinity". */
+bool init_segment_is_clearly_named(const char *key);
 /* Returns true for MP4 that describes tracks and has no frames. So keeping it
  * keeps no recording. */
 bool init_segment_is_content(const uint8_t *bytes, size_t len);

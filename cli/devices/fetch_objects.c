@@ -229,6 +229,45 @@ static void forget(struct buf *list)
     buf_free(list);
 }
 
+/* Returns true if @key lies in or below the folder of one of @inits. */
+static bool is_served(const struct buf *inits, const char *key)
+{
+    for (size_t i = 0; i < count_of(inits); i++) {
+        const char *init = recording_at(inits, i)->key;
+
+        if (strncmp(init, key, init_segment_folder_len(init, strlen(init))) ==
+            0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The store cannot see the content. Beside init.mp4, a small trinity-1.m4s is a
+ * clip, although its name contains "init". */
+static void drop_false_inits(struct buf *inits)
+{
+    [[gnu::cleanup(buf_free)]] struct buf clear = {};
+    size_t kept = 0;
+
+    for (size_t i = 0; i < count_of(inits); i++) {
+        if (init_segment_is_clearly_named(recording_at(inits, i)->key)) {
+            buf_append(&clear, recording_at(inits, i),
+                       sizeof(struct recording));
+        }
+    }
+    for (size_t i = 0; i < count_of(inits); i++) {
+        const struct recording r = *recording_at(inits, i);
+
+        if (init_segment_is_clearly_named(r.key) || !is_served(&clear, r.key)) {
+            *recording_at(inits, kept++) = r;
+        } else {
+            free(r.key);
+        }
+    }
+    inits->len = kept * sizeof(struct recording);
+}
+
 static int collect_all(struct search *s, struct err *err)
 {
     char since[TEXT_TIME_MAX], condition[256];
@@ -253,7 +292,9 @@ static int collect_all(struct search *s, struct err *err)
     snprintf(condition, sizeof condition,
              "(" RECORDED " or " DEVICE_TIME ") and size < %u",
              2 * INIT_SEGMENT_MAX);
-    return collect(s, condition, take_init, err);
+    rc = collect(s, condition, take_init, err);
+    drop_false_inits(&s->inits);
+    return rc;
 }
 
 static int by_period(const void *left, const void *right)
