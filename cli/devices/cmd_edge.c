@@ -111,8 +111,8 @@ static const struct config_row table[] = {
         "fetch: also send what was delivered before, such as objects that you "
         "have deleted."),
     ROW("wait", BOOL, wait, NULL, 0, 0, NULL,
-        "fetch: wait until nothing is on its way, and fail if the request "
-        "fails or is cancelled."),
+        "fetch: wait until nothing is on its way, and fail unless the whole "
+        "period was delivered."),
     ROW("objects", BOOL, objects, NULL, 0, 0, NULL,
         "fetch: print the period's delivered objects, oldest first. All else "
         "goes to standard error."),

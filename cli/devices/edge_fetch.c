@@ -194,12 +194,19 @@ static int wait_for(const struct cli_options *o, struct answer *request,
 
 static int check_done(const struct json_node *request, struct err *err)
 {
-    if (answer_is(request, "state", "done")) {
-        return 0;
+    if (!answer_is(request, "state", "done")) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the request %s before everything was delivered",
+                       answer_is(request, "state", "cancelled")
+                           ? "was cancelled"
+                           : "failed");
     }
-    return err_set(
-        err, ERR_PRECONDITION, "the request %s before everything was delivered",
-        answer_is(request, "state", "cancelled") ? "was cancelled" : "failed");
+    if (answer_u64(request, "totals.incomplete") > 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "a part of the period is not there; all other parts "
+                       "were delivered");
+    }
+    return 0;
 }
 
 /* The first device stands for its group. Whoever may not see it cannot use

@@ -13,6 +13,7 @@ from rig.console import console_fixtures
 from rig.edge import edge_agent
 from rig.edge.edge_device import AGE, Device, edge, tls_server
 from rig.edge.fetching import keep, now_ms, record
+from rig.server import run_godwit
 
 axe = console_fixtures.axe  # a fixture
 browser = console_fixtures.browser  # a fixture
@@ -172,7 +173,7 @@ def test_a_real_device_s_clips_are_linked(page, store, tmp_path):
     d = edge_agent.Device(tmp_path, store)
     try:
         record(keep(d), "cam/", 1000, 2000)
-        asked = json.loads(edge(store, "fetch", d.name, "--since", "1m", "--wait", "--json"))
+        asked = json.loads(run_godwit("edge", "fetch", d.name, "--since", "1m", "--wait", "--json", "--data", store.data).stdout)
     finally:
         d.stop()
     page.go(f"#/recordings/{d.name}")

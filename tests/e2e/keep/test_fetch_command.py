@@ -1,4 +1,4 @@
-"""Goal: `godwit edge fetch` says what came and what did not, and --wait succeeds only at the end.
+"""Goal: `godwit edge fetch` says what came and what did not, and --wait succeeds only if all has come.
 
 Method: real agents at a real store.
 """
@@ -24,6 +24,13 @@ def edge(store, *words, code=0):
     return done.stderr if code else done.stdout
 
 
+def with_gaps(store, *words, env=None):
+    """Returns what a wait prints for a period that was not recorded from end to end."""
+    done = run_godwit("edge", "fetch", *words, "--wait", *(() if env else ("--data", store.data)), env=env)
+    assert done.returncode == 1 and "a part of the period is not there" in done.stderr, done.stderr
+    return done.stdout
+
+
 def waiting(store, *words):
     """Returns the command and the id of its request."""
     process = subprocess.Popen([GODWIT, "edge", "fetch", *words, "--since", "1h", "--wait", "--data", store.data],
@@ -43,8 +50,9 @@ def test_a_period_is_fetched_and_its_objects_are_listed_in_order(store, make_dev
     (tmp_path / "rights").write_text(document(statement("Allow", "godwit:AdminFetch")))
     store.cli("user", "add", "clerk", "--policy", str(tmp_path / "rights"), "--data", store.data)
     key = json.loads(store.cli("key", "add", "clerk", "--json", "--data", store.data).stdout)
-    said = store.cli("edge", "fetch", d.name, "--since", "10m ago", "--wait", "--ca", store.tls_ca, env={
-        "AWS_ACCESS_KEY_ID": key["access_key"], "AWS_SECRET_ACCESS_KEY": key["secret_key"]}).stdout.decode()
+    said = with_gaps(store, d.name, "--since", "10m ago", "--ca", store.tls_ca, env={
+        "GODWIT_ENDPOINT": f"https://127.0.0.1:{store.port}",
+        "AWS_ACCESS_KEY_ID": key["access_key"], "AWS_SECRET_ACCESS_KEY": key["secret_key"]})
     assert re.search(r"\(10 minutes\)\nstate +done: 2 objects .*\n(delivered .*\n)+not there ", said), said
     assert "on its way" not in said and "goes to the bucket without a request" in said
     names = [f"s3://sensors/{d.name}/cam/{name}" for name in "za"]
@@ -56,10 +64,19 @@ def test_a_period_is_fetched_and_its_objects_are_listed_in_order(store, make_dev
     assert re.search(r"trigger: bump\n.*root\n.*root\n.*done, gaps .* clerk\n$", edge(store, "fetches", d.name))
 
 
+def test_a_wait_succeeds_for_a_whole_period_whose_small_segments_have_init_in_their_names(store, make_device):
+    d = keep(make_device())
+    d.give("cam/init.mp4", b"\0\0\0\x08moov")
+    d.give("cam/trinity-1.m4s", b"\0\0\0\x08mdat", x_godwit_duration="10min")
+    d.flush()
+    listed = edge(store, "fetch", d.name, "--since", "6min", "--until", "5min", "--wait", "--objects").split()
+    assert listed == [f"s3://sensors/{d.name}/cam/{name}" for name in ("init.mp4", "trinity-1.m4s")]
+
+
 def test_the_hint_asks_for_the_key_of_sealed_names(store, make_device, tmp_path):
     d = keep(make_device(rights=("--names", str(tmp_path / "owner.key"))))
     record(d, "cam/", 10)
-    hint = edge(store, "fetch", d.name, "--since", "1h", "--wait").partition("godwit edge ")[2]
+    hint = with_gaps(store, d.name, "--since", "1h").partition("godwit edge ")[2]
     assert edge(store, *hint.replace("FILE", d.owner).split()) == f"s3://sensors/{d.name}/cam/000\n"
 
 
@@ -143,7 +160,7 @@ def test_a_wait_for_a_group_outlasts_the_server(store, make_device):
     store.start()
     d.start()
     assert re.search(r"(?s)done: 1 of 1 device done, 1 object .*not asked +1 device", process.stdout.read())
-    assert process.wait() == 0
+    assert process.wait() == 1  # The hour has gaps.
 
 
 def test_bad_input_is_named(store):
@@ -157,7 +174,7 @@ def test_bad_input_is_named(store):
 def test_a_large_clip_and_more_than_a_page_of_small_ones_arrive_once(store, make_device):
     d = keep(make_device(), "1GiB")
     clips = record(d, "cam/", 40 << 20, *[10] * 1100)
-    listed = edge(store, "fetch", d.name, "--since", "1h", "--wait", "--objects").split()
+    listed = with_gaps(store, d.name, "--since", "1h", "--objects").split()
     assert sorted(listed) == sorted(f"s3://sensors/{d.key(name)}" for name in clips)
     assert d.versions() == dict.fromkeys(clips, 1)
     opened = store.cli("cat", "--identity", d.owner, f"s3://sensors/{d.key('cam/000')}", "--ca", store.tls_ca)

@@ -501,7 +501,7 @@ class Format12(OneCopy):
         eventually(lambda: estate.clips() == named("sent", "asked", "group", "crash"), timeout=120)
         eventually(lambda: "braking" in estate.cli("one", "edge fetches car"), timeout=120)
         eventually(lambda: "kept" not in claims(estate.cli("one", "receipt get 5")).get("left", {}), timeout=120)
-        estate.cli("one", f"edge fetch car --since {expect['since']} --wait")
+        assert "done" in estate.attempt("one", f"edge fetch car --since {expect['since']} --wait").stdout  # with gaps
         assert estate.clips() == named("sent", "asked", "group", "crash", "kept", "cancelled")
         estate.cli("one", "cp -r --identity owner.key s3://cars/cars/car/ opened/")
         for name in estate.clips():
@@ -593,7 +593,7 @@ class Format13(OneCopy):
         since, until = (released.utc(expect["clips_begin"] + seconds) for seconds in (50, 150))
         estate.start("plant")
         estate.start_logger()
-        estate.cli("plant", f"edge fetch logger --since {since} --until {until} --wait")
+        assert "done" in estate.attempt("plant", f"edge fetch logger --since {since} --until {until} --wait").stdout
         estate.stop_agent()
         assert estate.logged("clips/") == ["clips/1.m4s", "clips/init.mp4"]
 
