@@ -47,7 +47,8 @@ struct uplink {
     struct loop_timer pace;  /* more bytes may go; also: begin */
     struct resolve *resolve;
     struct resolved found;
-    size_t next; /* address to try */
+    size_t first; /* the address that a connection tries first */
+    size_t next;  /* how many it has tried */
     struct edge_tls *tls;
 
     /* The exchange. */
@@ -83,6 +84,7 @@ struct uplink {
 
 static void run(struct uplink *l);
 static void start(struct uplink *l);
+static void try_next(struct uplink *l, const char *why);
 
 /* ---- the connection ---- */
 
@@ -146,6 +148,9 @@ static void fail(struct uplink *l, int code, const char *why)
         start(l);
         return;
     }
+    /* An address may accept connections, and still serve none. */
+    l->first += l->next;
+    l->next = 0;
     l->done = NULL; /* the connection stays to be looked at */
     done(l->arg, code, NULL, why);
     if (l->done == NULL) {
@@ -170,6 +175,11 @@ static void finish(struct uplink *l)
     a.body = body.data;
     a.body_len = body.len;
     l->head_in = l->body_in = (struct buf){0};
+    if (l->next >
+        0) { /* The next connection begins where this one was served. */
+        l->first += l->next - 1;
+        l->next = 1;
+    }
     forget_exchange(l);
     loop_timer_clear(&l->pace);
     if (whole && parsed.keep_alive) {
@@ -475,6 +485,18 @@ static void begin_exchange(struct uplink *l)
     run(l);
 }
 
+/* Nothing of the request has left, so another address may still take it. */
+static void fail_to_connect(struct uplink *l, int code, const char *why)
+{
+    if (code != ERR_UNAVAILABLE || l->next >= l->found.count) {
+        fail(l, code, why);
+        return;
+    }
+    drop_socket(l);
+    loop_timer_set(l->loop, &l->timer, UPLINK_CONNECT_MS);
+    try_next(l, why);
+}
+
 static void shake_hands(struct uplink *l)
 {
     enum edge_tls_want want;
@@ -482,7 +504,8 @@ static void shake_hands(struct uplink *l)
     int code = edge_tls_handshake(l->tls, &want, &err);
 
     if (code != 0) {
-        fail(l, code == ERR_CLOSED ? ERR_UNAVAILABLE : code, err.text);
+        fail_to_connect(l, code == ERR_CLOSED ? ERR_UNAVAILABLE : code,
+                        err.text);
     } else if (want == EDGE_TLS_DONE) {
         begin_exchange(l);
     } else {
@@ -503,9 +526,10 @@ static void try_next(struct uplink *l, const char *why)
     struct err err;
 
     while (l->next < l->found.count) {
+        size_t i = (l->first + l->next++) % l->found.count;
         const struct sockaddr *to =
-            (const struct sockaddr *)&l->found.items[l->next].address;
-        socklen_t len = l->found.items[l->next++].len;
+            (const struct sockaddr *)&l->found.items[i].address;
+        socklen_t len = l->found.items[i].len;
         int one = 1;
         int fd = socket(to->sa_family,
                         SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -581,7 +605,7 @@ static void hear_proxy(struct uplink *l)
         code = tell_proxy(l, &out, &err);
     }
     if (code != 0) {
-        fail(l, code, err.text);
+        fail_to_connect(l, code, err.text);
     } else if (open) {
         reached(l);
     }
@@ -625,7 +649,6 @@ static void on_resolved(void *arg, int code, const struct resolved *found,
         return;
     }
     l->found = *found;
-    l->next = 0;
     try_next(l, "the host name has no address");
 }
 
@@ -636,6 +659,7 @@ static void start(struct uplink *l)
     int code;
 
     l->phase = RESOLVE;
+    l->next = 0;
     l->answering = false;
     loop_timer_set(l->loop, &l->timer, UPLINK_CONNECT_MS);
     code = resolve_start(l->loop, to->host, to->port, on_resolved, l,
@@ -686,11 +710,9 @@ static void on_timer(struct loop_timer *t)
 
     if (l->done == NULL) {
         drop(l);
-    } else if ((l->phase == CONNECT || l->phase == HANDSHAKE) &&
-               l->next < l->found.count) {
-        drop_socket(l);
-        loop_timer_set(l->loop, t, UPLINK_CONNECT_MS);
-        try_next(l, "timed out connecting");
+    } else if (l->phase == CONNECT || l->phase == TUNNEL ||
+               l->phase == HANDSHAKE) {
+        fail_to_connect(l, ERR_UNAVAILABLE, "timed out connecting");
     } else if (l->phase != EXCHANGE) {
         fail(l, ERR_UNAVAILABLE, "timed out connecting");
     } else {

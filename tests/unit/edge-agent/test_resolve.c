@@ -174,6 +174,67 @@ static void an_address_that_swallows_all_is_passed_by(void **state)
     canned_stop(server);
 }
 
+struct thrice {
+    struct loop *loop;
+    struct uplink *link;
+    int statuses[3];
+    size_t count;
+};
+
+static void ask_again(void *arg, int, const struct uplink_answer *a,
+                      const char *)
+{
+    struct thrice *t = arg;
+
+    t->statuses[t->count++] = a != nullptr ? a->status : 0;
+    if (t->count == 3) {
+        loop_stop(t->loop);
+        return;
+    }
+    uplink_send(t->link,
+                &(struct uplink_request){.method = "GET", .path = "/x"},
+                ask_again, t);
+}
+
+static void an_address_that_only_hangs_up_is_left(void **state)
+{
+    const struct canned_reply hang_up = {};
+    const struct canned_reply reply = {
+        .text = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi",
+        .close = true};
+    const struct canned_reply replies[] = {reply, reply};
+    const struct uplink_request get = {.method = "GET", .path = "/x"};
+    struct canned_server *servers[] = {canned_start(&hang_up, 1),
+                                       canned_start(replies, 2)};
+    struct thrice t = {.loop = loop_new()};
+    struct uplink_url url;
+    struct uplink *l;
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        uint64_t port;
+
+        assert_true(
+            text_u64(strrchr(canned_endpoint(servers[i]), ':') + 1, &port));
+        addresses[i] =
+            (struct sockaddr_in){.sin_family = AF_INET,
+                                 .sin_port = htons((uint16_t)port),
+                                 .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    }
+    assert_int_equal(
+        uplink_url_parse("http://two.example", true, &url, nullptr), 0);
+    l = uplink_new(t.loop, &(struct uplink_options){.url = &url});
+    t.link = l;
+    uplink_send(l, &get, ask_again, &t);
+    loop_run(t.loop, nullptr, nullptr);
+    assert_memory_equal(t.statuses, ((int[]){0, 200, 200}), sizeof t.statuses);
+    assert_int_equal(canned_connections(servers[0]), 1);
+    uplink_free(l);
+    loop_free(t.loop);
+    canned_stop(servers[0]);
+    canned_stop(servers[1]);
+}
+
 /* ---- the broker ---- */
 
 struct broker {
@@ -242,6 +303,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             an_address_that_swallows_all_is_passed_by, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_address_that_only_hangs_up_is_left,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_broker_is_found_at_its_other_address,
                                         set_up, tear_down),
     };
