@@ -1,5 +1,6 @@
 #include "edge-agent/local/local_s3.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -102,10 +103,22 @@ static int pull(struct http_exchange *x, struct buf *out, bool *more)
     return code;
 }
 
+/* RFC 9110, section 13.2.2: the date counts only if there is no If-Match. */
+static bool is_modified(const struct request *r, uint64_t modified_ms)
+{
+    const char *match = http_field(&r->x->head, "If-Match");
+    const char *since = http_field(&r->x->head, "If-Unmodified-Since");
+    uint64_t since_ms;
+
+    return (match == nullptr || *match == '\0') && since != nullptr &&
+           text_parse_http_date(since, &since_ms) &&
+           modified_ms / 1000 > since_ms / 1000;
+}
+
 /* Answers with the object, or with the range that is asked for. Clients that
  * fetch in ranges send If-Match, so that all are of one version. */
 static void send_object(struct request *r, struct buf *fields, const char *etag,
-                        uint64_t size)
+                        uint64_t size, uint64_t modified_ms)
 {
     const char *range = http_field(&r->x->head, "Range");
     const char *match = http_field(&r->x->head, "If-Match");
@@ -125,6 +138,9 @@ static void send_object(struct request *r, struct buf *fields, const char *etag,
         (*etag == '\0' || strstr(match, etag) == NULL)) {
         local_error(r, 412, "PreconditionFailed",
                     "the object has another ETag");
+    } else if (is_modified(r, modified_ms)) {
+        local_error(r, 412, "PreconditionFailed",
+                    "the object was modified after that time");
     } else if (part == S3_RANGE_UNSATISFIABLE) {
         local_error(r, 416, "InvalidRange", "the range is outside the object");
     } else {
@@ -152,8 +168,29 @@ static void send_spooled(struct request *r, const struct spool_object *o)
         intake_meta_fields(&meta, &fields);
         intake_meta_free(&meta);
     }
-    send_object(r, &fields, hex, o->plain_size);
+    send_object(r, &fields, hex, o->plain_size, o->time_ms);
     buf_free(&fields);
+}
+
+/* Returns 0 if the store has not told the time. */
+static uint64_t modified_ms_of(const struct cache_info *info)
+{
+    static const char name[] = "Last-Modified: ";
+    char date[TEXT_TIME_MAX];
+    uint64_t ms;
+
+    for (const char *line = info->fields; *line != '\0';
+         line += strspn(line, "\r\n")) {
+        int len = (int)strcspn(line, "\r\n");
+
+        if (strncasecmp(line, name, strlen(name)) == 0) {
+            snprintf(date, sizeof date, "%.*s", len - (int)strlen(name),
+                     line + strlen(name));
+            return text_parse_http_date(date, &ms) ? ms : 0;
+        }
+        line += len;
+    }
+    return 0;
 }
 
 static void on_fetched(void *arg, int code, const char *why,
@@ -173,7 +210,7 @@ static void on_fetched(void *arg, int code, const char *why,
     etag[strcspn(etag, "\"")] = '\0';
     buf_printf(&fields, "%sx-godwit-cache: %s\r\n", info->fields,
                current ? "current" : "unchecked");
-    send_object(r, &fields, etag, info->size);
+    send_object(r, &fields, etag, info->size, modified_ms_of(info));
     buf_free(&fields);
     free(etag);
 }
