@@ -36,80 +36,9 @@
 #define SAVE_MS 10000
 #define SAVE_SOON_MS 200
 #define SAVE_BYTES (1024U * 1024)  /* after so many it comes soon, too */
-#define MEMORY_MS (60 * 60 * 1000) /* sync.json, when little changed */
-#define SKEW_NEWS_MS 2000
-#define SEQUENCE_NEWS 10000
 #define DUE_AGAIN_MS 1000
 #define FLUSH_POLL_MS 50 /* between two looks at what the sources owe */
 #define URGENT_CLASS (SPOOL_CLASSES - 1)
-
-/* ---- time ---- */
-
-uint64_t sync_now(const struct sync *s, bool *known)
-{
-    if (s->heard) { /* no step of the system's clock moves it */
-        *known = true;
-        return s->heard_ms + (clock_elapsed_ms() - s->heard_at_ms);
-    }
-    return cert_time_now(clock_real_ms(), s->memory.skew_ms, s->memory.seen_ms,
-                         known);
-}
-
-/* From an answer's Date, which is at most @took_ms old. */
-static void sync_learn(struct sync *s, const struct http_head *head,
-                       uint64_t took_ms)
-{
-    const char *date = http_field(head, "Date");
-    uint64_t ms;
-
-    if (date == NULL || !text_parse_http_date(date, &ms) ||
-        ms < CERT_TIME_FLOOR_MS) {
-        return;
-    }
-    ms += 500; /* Date has whole seconds: the middle is the best guess */
-    if (!s->heard || s->renew_again) {
-        s->renew_ms = 0; /* the device may be awake for only seconds */
-        s->renew_again = false;
-    }
-    timebase_confirm(ring_timebase(intake_ring(s->intake)), ms, took_ms);
-    s->heard = true;
-    s->heard_ms = ms;
-    s->heard_at_ms = clock_elapsed_ms();
-    s->memory.seen_ms = ms;
-    s->memory.skew_ms = (int64_t)(ms - clock_real_ms());
-}
-
-void sync_remember(struct sync *s, bool now)
-{
-    const struct sync_memory *old = &s->stored;
-    struct err err = {{0}};
-    int64_t moved;
-
-    s->memory.number = s->id.number;
-    sync_count_time(s);
-    moved = s->memory.skew_ms - old->skew_ms;
-    if (!now && moved < SKEW_NEWS_MS && moved > -SKEW_NEWS_MS &&
-        s->memory.sequence - old->sequence < SEQUENCE_NEWS &&
-        s->memory.refused == old->refused &&
-        clock_mono_ms() - s->memory_saved_ms < MEMORY_MS) {
-        return;
-    }
-    if (sync_memory_save(s->data, &s->memory, &err) != 0) {
-        log_line(LOG_WARN, "could not write sync.json", "err", err.text, NULL);
-    }
-    s->stored = s->memory;
-    s->memory_saved_ms = clock_mono_ms();
-}
-
-void sync_used(struct sync *s, uint64_t id)
-{
-    if (id > s->memory.sequence) {
-        s->memory.sequence = id;
-        if (s->stored.sequence == 0) {
-            sync_remember(s, true);
-        }
-    }
-}
 
 /* ---- how it goes ---- */
 
@@ -130,8 +59,10 @@ static void note_failure(struct sync *s, const char *text)
     }
     if (s->landed_kind == FLIGHT_CARE) {
         log_line(news ? LOG_WARN : LOG_DEBUG,
-                 "could not send a report or renew the certificate", "err",
-                 s->error, "times", DECIMAL(s->repeats), NULL);
+                 s->landed == s->download.last_exchange
+                     ? "could not download a piece of an update or a parcel"
+                     : "could not send a report or renew the certificate",
+                 "err", s->error, "times", DECIMAL(s->repeats), NULL);
         return;
     }
     sync_note_stuck(s);
@@ -188,6 +119,7 @@ void sync_delivered(struct sync *s, uint64_t id)
 
     /* What the cluster was not asked to store is never dropped as stored. */
     CHECK(under_way);
+    sync_plan_note_passed(&s->plan, id);
     if (e != NULL && e->refusal != 0) {
         s->aside.accepted = true;
         if (s->aside.probing) {
@@ -460,7 +392,7 @@ static bool start_small(struct flight *f, uint8_t priority_min, uint64_t *large)
 
 static bool files_may_go(const struct sync *s)
 {
-    return s->plan.order.priority[INTAKE_CLASS] >= s->priority_min;
+    return sync_plan_admits(&s->plan, INTAKE_CLASS, nullptr, s->priority_min);
 }
 
 bool sync_is_delivering(const struct sync *s)
@@ -570,6 +502,11 @@ static void set_wake(struct sync *s, uint64_t now)
 {
     uint64_t due = now + sync_care_wait(s, !sync_is_idle(s));
 
+    if (s->is_comparing) { /* No answer is due that would wake the sync. */
+        s->is_comparing = false;
+        sync_wake(s);
+        return;
+    }
     if (s->pause_until_ms > now &&
         (!sync_is_stuck(s) || s->pause_until_ms < due)) {
         due = s->pause_until_ms;

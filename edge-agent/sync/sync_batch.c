@@ -133,6 +133,18 @@ static int add_object(struct flight *f, struct batch_writer *w, uint64_t id,
 
 /* ---- the answer ---- */
 
+/* Returns true if the object is to go once more. */
+static bool settle_refusal(struct sync *s, uint64_t id, enum s3_verdict verdict,
+                           const char *code, const char *why)
+{
+    if (sync_blame(s, id, verdict, code) == BLAME_OBJECT) {
+        sync_refused(s, id, why);
+        return false;
+    }
+    sync_plan_end(&s->plan, id, true);
+    return true;
+}
+
 /* True when the object is to go once more. */
 static bool settle(struct sync *s, uint64_t id, enum batch_status status)
 {
@@ -145,11 +157,11 @@ static bool settle(struct sync *s, uint64_t id, enum batch_status status)
             sync_delivered(s, id);
             break;
         case BATCH_DENIED:
-            sync_refused(s, id, "the cluster denied access");
-            break;
+            return settle_refusal(s, id, S3_VERDICT_SETTINGS, "AccessDenied",
+                                  "the cluster denied access");
         case BATCH_BAD:
-            sync_refused(s, id, "the cluster rejected the object as invalid");
-            break;
+            return settle_refusal(s, id, S3_VERDICT_INVALID, "",
+                                  "the cluster rejected the object as invalid");
         case BATCH_NAME_TAKEN:
             if (spool_reference_find(s->spool, id) != nullptr) {
                 sync_reference_rename(s, id);
@@ -160,8 +172,7 @@ static bool settle(struct sync *s, uint64_t id, enum batch_status status)
             break;
         case BATCH_RETRY:
         case BATCH_STATUS_END:
-            sync_plan_end(&s->plan, id, true);
-            return true;
+            return settle_refusal(s, id, S3_VERDICT_RETRY, "", "");
     }
     return false;
 }
@@ -235,7 +246,8 @@ static void settle_batch(struct flight *f, const struct batch_answer *answer,
     f->count = 0;
     for (size_t i = 0; i < count; i++) {
         if (status_of(answer, i) == BATCH_RETRY && aside) {
-            sync_refused(s, f->ids[i], reason);
+            again +=
+                settle_refusal(s, f->ids[i], S3_VERDICT_INVALID, "", reason);
         } else {
             again += settle(s, f->ids[i], status_of(answer, i));
         }

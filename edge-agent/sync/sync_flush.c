@@ -51,7 +51,7 @@ static bool is_barred(const struct sync *s, const struct flush_waiter *w,
     const struct spool_reference *r = spool_reference_find(s->spool, id);
 
     if (r == NULL || s->plan.busy_count > 0 ||
-        sync_plan_admits(&s->plan, r, 0)) {
+        sync_plan_admits(&s->plan, r->class_id, r, 0)) {
         return false;
     }
     /* A pause is brief, so only a flush that has failed does not wait for it.

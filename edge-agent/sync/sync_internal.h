@@ -16,6 +16,7 @@
 #include "edge-agent/link/rate.h"
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/spool/spool.h"
+#include "edge-agent/sync/blame.h"
 #include "edge-agent/sync/data_budget.h"
 #include "edge-agent/sync/report_plan.h"
 #include "edge-agent/sync/sync.h"
@@ -51,6 +52,8 @@ struct flight {
     bool has_condition; /* or, in a batch, a renamed object (sync_own_key.h) */
     uint64_t nonce;     /* of the object whose key it looks at */
     uint8_t md5[PRIM_MD5]; /* of its body, if that is an upload to S3 */
+    uint8_t member_md5[PRIM_MD5]; /* of the object in a tar on trial */
+    bool is_trial; /* Its tar is to show whether the store unpacks. */
 };
 
 struct large; /* sync_large.c */
@@ -110,6 +113,7 @@ struct sync {
     char *place;                 /* "BUCKET/PREFIX" */
     const struct s3_keys *store; /* its keys; NULL: the cluster */
     bool snowball;         /* the store takes many small objects in one tar */
+    bool unpacks;          /* the store has shown that it does */
     bool without_port;     /* see sync_s3_change_host */
     struct device_id id;   /* empty with a store */
     struct uplink_url url; /* of the last request */
@@ -147,7 +151,7 @@ struct sync {
     struct large *large;     /* NULL: none under way */
     struct large *suspended; /* of a file that was interrupted; or NULL */
     unsigned slots_to_check; /* for uploads of objects that are gone */
-    bool upload_was_lost;    /* since a large object was last completed */
+    bool file_was_lost;      /* its upload, since a file was last completed */
     /* Both are NULL without an update key (sync_update.h, sync_parcel.h). */
     struct sync_update *update;
     struct sync_parcel *parcel;
@@ -170,6 +174,7 @@ struct sync {
     struct sync_breaks breaks;
     uint64_t resized; /* ids up to this may have gone both ways, in a batch and
                        * in parts, for what is large depends on the link */
+    bool is_comparing; /* The upload has more listed parts to compare. */
     bool large_went;  /* the last step was one of the large object */
     bool copied;      /* see sync_copied */
     uint64_t unsaved_bytes; /* delivered since the cursor was saved */
@@ -208,6 +213,8 @@ struct sync {
 
 /* The cluster's time, as well as it is known. */
 uint64_t sync_now(const struct sync *s, bool *known);
+/* Learns it from an answer's Date, which is at most @took_ms old. */
+void sync_learn(struct sync *s, const struct http_head *head, uint64_t took_ms);
 /* Sets the time by which the next handshake checks certificates. */
 void sync_set_trust_time(struct sync *s);
 /* Brings memory.counted_ms up to date. */
@@ -276,6 +283,10 @@ void sync_flush_tell(struct sync *s);
 /* sync_refused.c: sets an object aside. @why is reported to the cluster, so it
  * must not name the object. */
 void sync_refused(struct sync *s, uint64_t id, const char *why);
+/* Decides whose fault it is that the store refuses @id, which may be FILE_ID.
+ * Lets the object step back if that is the consequence. */
+[[nodiscard]] enum blame sync_blame(struct sync *s, uint64_t id,
+                                    enum s3_verdict verdict, const char *code);
 /* Reading @id has failed, for whatever reason. Sets it aside, or gives it up,
  * by the rule of spool_doubt.h. */
 void sync_unreadable(struct sync *s, uint64_t id, const struct err *why);
@@ -343,9 +354,8 @@ struct s3_outcome sync_s3_classify(const struct uplink_answer *a,
 /* Notes the failure, as "the store answered 403 AccessDenied". */
 void sync_s3_failed(struct sync *s, const struct uplink_answer *a,
                     const struct s3_outcome *o);
-/* Sets @id aside and returns true if the refusal may concern only this object.
- */
-bool sync_s3_set_aside(struct sync *s, uint64_t id,
+/* Sets @id aside, with the answer as the reason. */
+void sync_s3_set_aside(struct sync *s, uint64_t id,
                        const struct uplink_answer *a,
                        const struct s3_outcome *o);
 /* Append an object's content type and metadata, as fields of a PUT. */

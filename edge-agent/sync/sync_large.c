@@ -66,18 +66,17 @@ uint8_t sync_large_class(const struct sync *s)
     return s->large->class_id;
 }
 
-static void end_large(struct sync *s)
+void sync_large_end(struct sync *s)
 {
     sync_upload_forget(s);
     sync_large_free(s);
     sync_plan_anew(&s->plan); /* other large objects waited */
 }
 
-/* Nobody wants the object any more. */
-static void abandon(struct sync *s)
+void sync_large_abandon(struct sync *s)
 {
     if (s->large->upload == NULL) {
-        end_large(s);
+        sync_large_end(s);
         return;
     }
     rewind_parts(s->large);
@@ -86,9 +85,7 @@ static void abandon(struct sync *s)
     s->large->step = ABORT;
 }
 
-/* Gives a file back to its source. Its upload cannot go on later, because the
- * file is then sealed with another key. */
-static void close_file(struct sync *s, int code, const char *why)
+void sync_large_close_file(struct sync *s, int code, const char *why)
 {
     if (s->large->id == FILE_ID) {
         s->files.close(s->files.arg, code, why);
@@ -107,8 +104,8 @@ void sync_large_interrupt(struct sync *s)
         s->suspended = s->large;
         s->large = NULL;
     } else {
-        close_file(s, ERR_UNAVAILABLE, "");
-        abandon(s);
+        sync_large_close_file(s, ERR_UNAVAILABLE, "");
+        sync_large_abandon(s);
     }
     sync_plan_anew(&s->plan);
 }
@@ -138,74 +135,11 @@ void sync_large_resume(struct sync *s)
     }
 }
 
-/* From here on at the upload's beginning. */
-static void begin_anew(struct sync *s)
+/* A file that has no upload yet is offered again later. */
+static void return_file(struct sync *s)
 {
-    if (s->large->id == FILE_ID) {
-        close_file(s, ERR_UNAVAILABLE, "");
-        end_large(s);
-        return;
-    }
-    sync_upload_forget(s);
-    rewind_parts(s->large);
-    s->large->listed = 0;
-    s->large->step = CREATE;
-}
-
-/* ---- answers that are none ---- */
-
-/* An erasure or a lifecycle rule may abort an upload, so one loss is no failure
- * of the store. A second one is, because starting again has not helped. */
-static void replace_lost_upload(struct sync *s)
-{
-    static const char news[] =
-        "the store has lost the upload of a large object; starting again";
-
-    begin_anew(s);
-    if (s->upload_was_lost) {
-        sync_failed(s, "%s", news);
-        return;
-    }
-    s->upload_was_lost = true;
-    log_line(LOG_WARN, news, NULL);
-}
-
-/* Aborts the upload, and lets its object be chosen again. */
-static void start_over(struct sync *s)
-{
-    uint64_t id = s->large->id;
-
-    close_file(s, ERR_UNAVAILABLE, "");
-    abandon(s);
-    sync_plan_put_back(&s->plan, id);
-}
-
-static void judge_refusal(struct sync *s, const struct uplink_answer *a,
-                          const struct s3_outcome *o)
-{
-    struct large *l = s->large;
-
-    if (s->store == NULL && sync_conflict(a) != 0) {
-        sync_copied(s, l->sequence);
-    } else if (l->is_reference &&
-               http_field(a->head, BATCH_NAME_TAKEN_HEADER) != NULL) {
-        sync_reference_rename(s, l->id);
-        abandon(s);
-    } else if (l->is_conditional && sync_own_key_heed(s, l->id, a, o)) {
-        start_over(s);
-    } else if (strcmp(o->code, "NoSuchUpload") == 0) {
-        replace_lost_upload(s);
-    } else if (text_starts(o->code, "InvalidPart")) {
-        start_over(s);
-        sync_failed(
-            s, "the store has lost parts of a large object; starting again");
-    } else if (sync_s3_set_aside(s, l->id, a, o)) {
-        close_file(s, ERR_DENIED, o->code);
-        abandon(s);
-    } else {
-        sync_s3_failed(s, a, o);
-        sync_put_off(s, l->id);
-    }
+    sync_large_close_file(s, ERR_UNAVAILABLE, "");
+    sync_large_end(s);
 }
 
 /* True when the answer shows what was @expected. */
@@ -221,7 +155,9 @@ static bool landed(struct flight *f, int code, const struct uplink_answer *a,
     }
     o = sync_s3_classify(a, &expected);
     if (o.verdict != S3_VERDICT_DONE) {
-        judge_refusal(s, a, &o);
+        sync_large_refused(s, a, &o);
+    } else {
+        s->large->strikes = 0;
     }
     return o.verdict == S3_VERDICT_DONE;
 }
@@ -252,7 +188,7 @@ static void on_created(void *arg, int code, const struct uplink_answer *a,
     }
     if (s->large != NULL && s->large->id == FILE_ID &&
         s->large->step == CREATE) {
-        begin_anew(s); /* an offline device holds no file open */
+        return_file(s); /* an offline device holds no file open */
     }
     sync_pump(s);
 }
@@ -427,6 +363,8 @@ static void on_part(void *arg, int code, const struct uplink_answer *a,
             sync_succeeded(s);
             sync_upload_set_part(s->large, s->large->done, etag,
                                  s->large->want);
+            sync_upload_note_part(s, f->md5);
+            sync_plan_note_passed(&s->plan, s->large->id);
             s->large->advanced = true;
             next_part(s->large);
         }
@@ -465,7 +403,6 @@ static bool go_on(struct flight *f, struct err *err, int *code)
     struct large *l = s->large;
 
     for (int i = 0; i < SKIPS_AT_ONCE; i++) {
-        char hex[2 * PRIM_MD5 + 1];
         if (sync_traffic_invades(s, l->id, part_size(s)) &&
             sync_traffic_defer(s, part_size(s))) {
             return false;
@@ -477,9 +414,7 @@ static bool go_on(struct flight *f, struct err *err, int *code)
             return false;
         }
         prim_md5(l->bytes.data, l->want, f->md5);
-        if (l->done >= l->listed ||
-            !text_ieq(l->parts[l->done].etag,
-                      text_hex(f->md5, PRIM_MD5, hex))) {
+        if (!sync_upload_has_part(s, f->md5)) {
             send_part(f);
             return true;
         }
@@ -488,7 +423,7 @@ static bool go_on(struct flight *f, struct err *err, int *code)
             break;
         }
     }
-    loop_timer_set(s->loop, &s->wake, 0); /* others first, then here again */
+    s->is_comparing = true; /* others first, then here again */
     return false;
 }
 
@@ -515,7 +450,7 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
         /* One that was shed meanwhile may be called repeated, as in a batch. */
         bool held = s->large->id == FILE_ID ||
                     spool_index_get(spool_held(s->spool), s->large->id) != NULL;
-        s->upload_was_lost = false;
+        s->file_was_lost &= s->large->id != FILE_ID;
         s->slots_to_check = UPLOAD_SLOTS; /* a parked object may be gone */
         if (again && held && (s->overtaken || (s->large->fresh && !a->again))) {
             sync_copied(s, s->large->sequence);
@@ -523,13 +458,13 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
             sync_succeeded(s);
             s->repeated += again;
             spool_count(s->spool, SPOOL_DELIVERED, s->large->size);
-            close_file(s, 0, "");
-            end_large(s);
+            sync_large_close_file(s, 0, "");
+            sync_large_end(s);
         } else {
             uint64_t id = s->large->id;
             sync_succeeded(s);
             s->repeated += again;
-            end_large(s);
+            sync_large_end(s);
             sync_delivered(s, id);
         }
     }
@@ -562,7 +497,7 @@ static void settle_doubt(struct sync *s, const struct uplink_answer *a)
     if (s->files.settle != NULL) { /* or the file may be delivered again */
         s->files.settle(s->files.arg, arrived);
     }
-    end_large(s);
+    sync_large_end(s);
 }
 
 static void on_asked(void *arg, int code, const struct uplink_answer *a,
@@ -652,7 +587,7 @@ static void on_looked(void *arg, int code, const struct uplink_answer *a,
             OWN_KEY_FREE) {
         s->large->step = CREATE;
     } else {
-        begin_anew(s);
+        return_file(s);
     }
     sync_pump(s);
 }
@@ -678,7 +613,7 @@ static void on_aborted(void *arg, int code, const struct uplink_answer *a,
         if (over && s->large->in_doubt) {
             s->large->step = ASK;
         } else if (over) {
-            end_large(s);
+            sync_large_end(s);
         }
     }
     sync_pump(s);
@@ -696,22 +631,21 @@ static void send_abort(struct flight *f)
 
 /* ---- steps ---- */
 
-/* The object cannot be read. If it is gone for good, so is its upload. */
-/* Leaves the place to other objects. The upload goes on later. */
-static void put_off(struct sync *s)
+void sync_large_put_off(struct sync *s)
 {
     (void)sync_upload_park(s);
     sync_large_free(s);
     sync_plan_anew(&s->plan);
 }
 
+/* The object cannot be read. If it is gone for good, so is its upload. */
 static void drop_large(struct sync *s, int code, const struct err *why)
 {
     uint64_t id = s->large->id;
 
     if (id == FILE_ID) {
-        close_file(s, code, why->text);
-        abandon(s);
+        sync_large_close_file(s, code, why->text);
+        sync_large_abandon(s);
         return;
     }
     if (code == ERR_NOT_FOUND) {
@@ -721,9 +655,9 @@ static void drop_large(struct sync *s, int code, const struct err *why)
     }
     if (spool_index_get(spool_held(s->spool), id) == NULL ||
         code == ERR_NOT_FOUND) {
-        abandon(s);
+        sync_large_abandon(s);
     } else {
-        put_off(s);
+        sync_large_put_off(s);
     }
 }
 
@@ -741,7 +675,7 @@ void sync_large_step(struct flight *f)
         return;
     }
     if (l->must_wait) {
-        put_off(s);
+        sync_large_put_off(s);
         return;
     }
     code = l->id == FILE_ID
@@ -803,7 +737,8 @@ static int address(struct sync *s, const struct spool_object *o,
 bool sync_large_start_file(struct flight *f, uint64_t rival_ms)
 {
     struct sync *s = f->sync;
-    struct large l = {.id = FILE_ID, .more = true};
+    struct large l = {
+        .id = FILE_ID, .more = true, .was_lost = s->file_was_lost};
     struct err err = {{0}};
     int code;
 
@@ -876,8 +811,10 @@ void sync_large_start(struct flight *f, uint64_t id)
         if (kept != NULL && kept->id == id &&
             (!l->is_reference || strcmp(kept->path, l->path) == 0)) {
             l->upload = mem_strdup(kept->upload);
+            l->was_lost = kept->was_lost;
         }
         sync_upload_free(kept);
+        l->was_lost |= sync_plan_suspect(&s->plan, id).was_lost;
         l->step = l->upload != NULL ? LIST : CREATE;
         if (s->store == NULL && id < s->first_id &&
             l->size > SYNC_BATCH_BYTES) {

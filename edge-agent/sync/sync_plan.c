@@ -15,6 +15,13 @@ static void begin_anew(struct sync_plan *p, size_t c)
     p->skipped[c] = false;
 }
 
+static void search_anew(struct sync_plan *p)
+{
+    for (size_t c = 0; c < SPOOL_CLASSES; c++) {
+        begin_anew(p, c);
+    }
+}
+
 void sync_plan_order(struct sync_plan *p, const struct sync_order *order)
 {
     size_t n = 0;
@@ -27,9 +34,7 @@ void sync_plan_order(struct sync_plan *p, const struct sync_order *order)
             }
         }
     }
-    for (size_t c = 0; c < SPOOL_CLASSES; c++) {
-        begin_anew(p, c);
-    }
+    search_anew(p);
 }
 
 void sync_plan_init(struct sync_plan *p, bool newest_first)
@@ -69,15 +74,97 @@ void sync_plan_note_rival(struct sync_plan *p, uint8_t priority)
 void sync_plan_anew(struct sync_plan *p)
 {
     p->rival_priority = 0;
-    for (size_t c = 0; c < SPOOL_CLASSES; c++) {
-        begin_anew(p, c);
+    search_anew(p);
+}
+
+/* ---- suspects ---- */
+
+static size_t find_suspect(const struct sync_plan *p, uint64_t id)
+{
+    size_t i = 0;
+
+    while (i < p->suspect_count && p->suspects[i].id != id) {
+        i++;
     }
+    return i;
+}
+
+static void remove_suspect(struct sync_plan *p, size_t i)
+{
+    CHECK(i < p->suspect_count); /* Or the count would wrap. */
+    p->suspect_count--;
+    memmove(&p->suspects[i], &p->suspects[i + 1],
+            (p->suspect_count - i) * sizeof p->suspects[0]);
+}
+
+void sync_plan_step_back(struct sync_plan *p, struct sync_suspect suspect)
+{
+    size_t i = find_suspect(p, suspect.id);
+
+    if (i < p->suspect_count) {
+        suspect.was_lost |= p->suspects[i].was_lost;
+        remove_suspect(p, i);
+    } else if (p->suspect_count == SYNC_SUSPECTS_MAX) {
+        remove_suspect(p, 0);
+    }
+    suspect.steps_back = true;
+    p->suspects[p->suspect_count++] = suspect;
+    search_anew(p);
+}
+
+struct sync_suspect sync_plan_suspect(const struct sync_plan *p, uint64_t id)
+{
+    size_t i = find_suspect(p, id);
+
+    return i < p->suspect_count ? p->suspects[i] : (struct sync_suspect){};
+}
+
+void sync_plan_note_passed(struct sync_plan *p, uint64_t id)
+{
+    for (size_t i = 0; i < p->suspect_count; i++) {
+        struct sync_suspect *suspect = &p->suspects[i];
+
+        suspect->others_passed = suspect->id != id;
+        if (suspect->steps_back && !suspect->was_lost) {
+            suspect->steps_back = false;
+            search_anew(p);
+        }
+    }
+}
+
+/* Forgets those that are gone. Returns true if one steps back, and raises
+ * *@priority_min to that of the objects that may pass. */
+static bool review_suspects(struct sync_plan *p, struct spool_index *x,
+                            uint8_t *priority_min)
+{
+    bool some_step_back = false;
+
+    for (size_t i = p->suspect_count; i-- > 0;) {
+        const struct sync_suspect *suspect = &p->suspects[i];
+        const struct index_entry *e = spool_index_get(x, suspect->id);
+
+        if (e == nullptr) {
+            remove_suspect(p, i);
+            search_anew(p);
+        } else if (suspect->steps_back && !e->resting) {
+            some_step_back = true;
+            if (suspect->was_lost && suspect->priority > *priority_min) {
+                *priority_min = suspect->priority;
+            }
+        }
+    }
+    return some_step_back;
 }
 
 /* ---- what is under way ---- */
 
 static bool hash_busy(const struct sync_plan *p, uint32_t hash)
 {
+    for (size_t i = 0; p->avoids_suspects && i < p->suspect_count; i++) {
+        if (p->suspects[i].steps_back && p->suspects[i].hash == hash) {
+            return true;
+        }
+    }
     if (p->filter[hash % SYNC_FILTER] == 0) {
         return false;
     }
@@ -224,7 +311,8 @@ static const struct index_entry *or_oldest(struct sync_plan *p,
     }
     /* References are listed in the order of their ids. */
     if (oldest->class_id == SPOOL_REFERENCE_CLASS &&
-        !sync_plan_admits(p, &p->references->items[0], 0)) {
+        !sync_plan_admits(p, p->references->items[0].class_id,
+                          &p->references->items[0], 0)) {
         return e;
     }
     p->skipped[e->class_id] = true; /* it comes later */
@@ -240,7 +328,8 @@ static const struct index_entry *next_record(struct sync_plan *p,
     for (size_t i = 0; i < SPOOL_CLASSES; i++) {
         const struct index_entry *e = NULL;
         uint8_t c = p->classes[i];
-        if (p->order.priority[c] < priority_min) {
+        if (priority_min > UINT8_MAX ||
+            !sync_plan_admits(p, c, nullptr, (uint8_t)priority_min)) {
             break;
         }
         if (spool_index_class_count(x, c) > 0) {
@@ -259,9 +348,12 @@ static uint8_t priority_of(const struct sync_plan *p,
     return r->urgent ? SYNC_URGENT : p->order.priority[r->class_id];
 }
 
-bool sync_plan_admits(const struct sync_plan *p,
+bool sync_plan_admits(const struct sync_plan *p, uint8_t class_id,
                       const struct spool_reference *r, uint8_t priority_min)
 {
+    if (r == nullptr) {
+        return p->order.priority[class_id] >= priority_min;
+    }
     return !p->references->paused && !r->withdrawn &&
            priority_of(p, r) >= priority_min &&
            (!r->limited || p->references->allowance_bytes >= SYNC_REQUEST_MIN);
@@ -294,7 +386,7 @@ static const struct index_entry *next_reference(struct sync_plan *p,
         const struct spool_reference *r = &p->references->items[i];
         const struct index_entry *e;
 
-        if (!sync_plan_admits(p, r, *priority) ||
+        if (!sync_plan_admits(p, r->class_id, r, *priority) ||
             (best != NULL && priority_of(p, r) == *priority &&
              (r->limited || is_triggered))) {
             continue;
@@ -317,10 +409,9 @@ static const struct index_entry *next_reference(struct sync_plan *p,
     return best;
 }
 
-const struct index_entry *sync_plan_next(struct sync_plan *p,
-                                         struct spool_index *x,
-                                         uint8_t priority_min,
-                                         uint32_t size_max)
+static const struct index_entry *choose(struct sync_plan *p,
+                                        struct spool_index *x,
+                                        uint8_t priority_min, uint32_t size_max)
 {
     bool *led = &p->reference_led[size_max == UINT32_MAX];
     const struct index_entry *e, *reference;
@@ -348,6 +439,31 @@ const struct index_entry *sync_plan_next(struct sync_plan *p,
         p->begun = true;
     }
     return take(p, e);
+}
+
+const struct index_entry *sync_plan_next(struct sync_plan *p,
+                                         struct spool_index *x,
+                                         uint8_t priority_min,
+                                         uint32_t size_max)
+{
+    const struct index_entry *e;
+    uint8_t passing_min = priority_min;
+
+    if (!review_suspects(p, x, &passing_min)) {
+        return choose(p, x, priority_min, size_max);
+    }
+    p->avoids_suspects = true;
+    e = choose(p, x, passing_min, size_max);
+    p->avoids_suspects = false;
+    if (e != nullptr) {
+        return e;
+    }
+    search_anew(p);
+    e = choose(p, x, priority_min, size_max);
+    if (e != nullptr && find_suspect(p, e->id) < p->suspect_count) {
+        p->suspects[find_suspect(p, e->id)].steps_back = false;
+    }
+    return e;
 }
 
 /* ---- when ---- */

@@ -11,7 +11,8 @@
  *      remember more than SYNC_WINDOW deliveries: then the oldest goes first;
  *   4. references and other objects begin a batch in turn, so that neither
  *      starves. A reference passes no object of a higher priority, and that of
- *      a trigger passes those of requests.
+ *      a trigger passes those of requests;
+ *   5. an object that has stepped back (blame.h) goes only if no other can.
  * Withheld and resting objects are passed over until sync_plan_anew. An object
  * that follows a resting one of its key is made to rest, too.
  * Keys are told apart by their 32-bit hash: two that share one wait for each
@@ -51,6 +52,18 @@ struct sync_busy {
     uint32_t hash;
 };
 
+/* An object that the store has refused, perhaps for no fault of its own. */
+struct sync_suspect {
+    uint64_t id;
+    uint32_t hash;
+    uint8_t priority;
+    bool steps_back;
+    bool others_passed; /* since its last refusal */
+    /* It begins again, so it lets all others of its priority go first. */
+    bool was_lost;
+};
+constexpr size_t SYNC_SUSPECTS_MAX = 16;
+
 struct sync_order {
     bool newest_first[SPOOL_CLASSES];
     uint8_t priority[SPOOL_CLASSES];
@@ -74,6 +87,9 @@ struct sync_plan {
      * [0] of the others. */
     bool reference_led[2];
     bool begun, references_first; /* of this batch */
+    struct sync_suspect suspects[SYNC_SUSPECTS_MAX]; /* the oldest first */
+    size_t suspect_count;
+    bool avoids_suspects; /* during the first search of sync_plan_next */
 };
 
 void sync_plan_init(struct sync_plan *p, bool newest_first);
@@ -94,9 +110,17 @@ const struct index_entry *sync_plan_next(struct sync_plan *p,
                                          struct spool_index *x,
                                          uint8_t priority_min,
                                          uint32_t size_max);
-/* Returns true if nothing forbids sending @r, one of p->references. */
-bool sync_plan_admits(const struct sync_plan *p,
+/* Returns true if an object of @class_id may go, in a batch or in parts. @r is
+ * its entry in p->references, or NULL if it is no reference. */
+bool sync_plan_admits(const struct sync_plan *p, uint8_t class_id,
                       const struct spool_reference *r, uint8_t priority_min);
+/* Lets others go before an object, which takes the place of the oldest suspect
+ * if there are too many. */
+void sync_plan_step_back(struct sync_plan *p, struct sync_suspect suspect);
+/* Returns what is known against @id, which is all false for most objects. */
+struct sync_suspect sync_plan_suspect(const struct sync_plan *p, uint64_t id);
+/* Notes that the store has taken @id, or a part of it. */
+void sync_plan_note_passed(struct sync_plan *p, uint64_t id);
 /* It was not taken after all: the next one again. */
 void sync_plan_put_back(struct sync_plan *p, uint64_t id);
 /* Returns the oldest object that is not stranded, or NULL. */

@@ -99,7 +99,8 @@ static bool has_urgent(const struct sync *s)
     const struct spool_references *list = s->plan.references;
 
     for (size_t i = 0; list != NULL && i < list->count; i++) {
-        if (sync_plan_admits(&s->plan, &list->items[i], SYNC_URGENT)) {
+        if (sync_plan_admits(&s->plan, list->items[i].class_id, &list->items[i],
+                             SYNC_URGENT)) {
             return true;
         }
     }
@@ -123,23 +124,21 @@ static bool is_short_step(const struct large *l)
     return l->step == ASK || l->step == COMPLETE || l->step == ABORT;
 }
 
-/* Outside its hours an upload goes on to its end, but not over a link that
- * costs money. */
 bool sync_reference_large_may_go(const struct sync *s)
 {
     const struct large *l = s->large;
     const struct spool_reference *r = spool_reference_find(s->spool, l->id);
 
-    if (l->is_reference) {
-        /* One that was withdrawn has only its abort left. */
-        return r == NULL || l->step == ABORT ||
-               sync_plan_admits(&s->plan, r, s->metered_min);
+    /* One that was withdrawn has only its abort left. */
+    if (l->is_reference && (r == NULL || l->step == ABORT)) {
+        return true;
     }
-    if (s->plan.order.priority[sync_large_class(s)] >= s->metered_min) {
+    if (sync_plan_admits(&s->plan, sync_large_class(s), r, s->priority_min)) {
         return true;
     }
     /* These short steps free the place for a more important object. */
-    return is_short_step(l) && (has_urgent(s) || has_rival(s));
+    return !l->is_reference && is_short_step(l) &&
+           (has_urgent(s) || has_rival(s));
 }
 
 /* The plan may choose the same object again, as the oldest of a key or of its

@@ -116,6 +116,36 @@ void sync_refused(struct sync *s, uint64_t id, const char *why)
     set_aside(s, id, why, &s->refusals, s->aside.why);
 }
 
+enum blame sync_blame(struct sync *s, uint64_t id, enum s3_verdict verdict,
+                      const char *code)
+{
+    struct spool_index *held = spool_held(s->spool);
+    const struct index_entry *e = spool_index_get(held, id);
+    const struct sync_suspect known = sync_plan_suspect(&s->plan, id);
+    const struct large *l =
+        s->large != nullptr && s->large->id == id ? s->large : nullptr;
+    const enum blame blame = blame_decide((struct refusal){
+        .verdict = verdict,
+        .code = code,
+        .others_passed = known.others_passed,
+        .was_lost = l != nullptr && l->was_lost,
+        .strikes = l != nullptr && e != nullptr ? l->strikes : 0,
+        .others_wait =
+            spool_index_count(held) > spool_refused_count(s->spool) + 1});
+
+    if (e != nullptr && (blame == BLAME_UNKNOWN || blame_is_loss(code))) {
+        sync_plan_step_back(
+            &s->plan,
+            (struct sync_suspect){
+                .id = id,
+                .hash = e->hash,
+                .priority =
+                    l != nullptr ? s->plan.order.priority[l->class_id] : 0,
+                .was_lost = blame_is_loss(code)});
+    }
+    return blame;
+}
+
 void sync_unreadable(struct sync *s, uint64_t id, const struct err *why)
 {
     char detail[ERR_TEXT_SIZE];

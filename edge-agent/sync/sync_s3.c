@@ -2,18 +2,19 @@
  *
  * One PUT or DELETE at a time on each connection; where the store unpacks tars
  * (x-amz-meta-snowball-auto-extract), small objects without metadata of their
- * own go many in one. Large ones are uploads in parts (sync_large.c). What got
- * no answer is sent again, so an object may be put twice: the same bytes under
- * the same key.
+ * own go many in one. A store that does not unpack them answers 200 too, so a
+ * tar has only one object until the agent has found that one at the store.
+ * Large ones are uploads in parts (sync_large.c). What got no answer is sent
+ * again, so an object may be put twice: the same bytes under the same key.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/names.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/base64.h"
@@ -111,23 +112,27 @@ void sync_s3_failed(struct sync *s, const struct uplink_answer *a,
     sync_failed(s, "%s", describe(s, a, o, why));
 }
 
-bool sync_s3_set_aside(struct sync *s, uint64_t id,
+void sync_s3_set_aside(struct sync *s, uint64_t id,
                        const struct uplink_answer *a,
                        const struct s3_outcome *o)
 {
-    /* The settings may be at fault, but so may the object's key or headers. */
-    static const char *const codes[] = {"AccessDenied", "InvalidArgument",
-                                        "InvalidRequest", "NotImplemented",
-                                        NULL};
-    bool own = o->verdict == S3_VERDICT_INVALID || names_have(codes, o->code);
     char why[SYNC_ERROR_MAX];
 
-    if (own) {
-        sync_succeeded(s); /* the link works, so others need not wait */
-        sync_refused(s, id, describe(s, a, o, why));
-    }
-    return own;
+    sync_succeeded(s); /* the link works, so others need not wait */
+    sync_refused(s, id, describe(s, a, o, why));
 }
+
+static void all_delivered(struct flight *f)
+{
+    f->sync->batches++;
+    sync_succeeded(f->sync);
+    for (size_t i = 0; i < f->count; i++) {
+        sync_delivered(f->sync, f->ids[i]);
+    }
+    f->count = 0;
+}
+
+static void look_for_member(struct flight *f);
 
 /* The fault may be that of one member, so they all go by themselves next. */
 static void judge_tar(struct flight *f, int status, const struct s3_outcome *o)
@@ -157,16 +162,16 @@ static void judge(struct flight *f, const struct uplink_answer *a)
                                          .md5 = f->md5,
                                          .deleted = f->request == S3_DELETE};
     struct s3_outcome o = sync_s3_classify(a, &expected);
+    enum blame blame;
 
+    if (o.verdict == S3_VERDICT_DONE && f->request == S3_TAR && f->is_trial) {
+        look_for_member(f);
+        return;
+    }
     /* Some stores call it an error if there is nothing to delete. */
     if (o.verdict == S3_VERDICT_DONE ||
         (expected.deleted && strcmp(o.code, "NoSuchKey") == 0)) {
-        s->batches++;
-        sync_succeeded(s);
-        for (size_t i = 0; i < f->count; i++) {
-            sync_delivered(s, f->ids[i]);
-        }
-        f->count = 0;
+        all_delivered(f);
         return;
     }
     if (f->request == S3_PUT && f->has_condition &&
@@ -174,7 +179,10 @@ static void judge(struct flight *f, const struct uplink_answer *a)
         sync_all_again(f);
         return;
     }
-    if (f->request != S3_TAR && sync_s3_set_aside(s, f->ids[0], a, &o)) {
+    blame = f->request == S3_TAR ? BLAME_STORE
+                                 : sync_blame(s, f->ids[0], o.verdict, o.code);
+    if (blame == BLAME_OBJECT || blame == BLAME_SUSPECT) {
+        sync_s3_set_aside(s, f->ids[0], a, &o);
         f->count = 0;
         return;
     }
@@ -334,6 +342,9 @@ static bool add_member(struct flight *f, uint64_t id, char **bucket)
         buf_append(&f->body, envelope.data, envelope.len);
         tar_pad(&f->body, envelope.len);
         f->ids[f->count++] = id;
+        if (f->is_trial) {
+            prim_md5(envelope.data, envelope.len, f->member_md5);
+        }
         if (*bucket == NULL) {
             *bucket = mem_strdup(key);
         }
@@ -383,7 +394,7 @@ static void fill(struct flight *f, uint8_t priority_min, char **bucket)
 {
     struct sync *s = f->sync;
 
-    while (f->count < SYNC_BATCH_OBJECTS &&
+    while (!f->is_trial && f->count < SYNC_BATCH_OBJECTS &&
            f->body.len < sync_request_max(s, s->request_max)) {
         const struct index_entry *e = sync_plan_next(
             &s->plan, spool_held(s->spool), priority_min, SMALL_MAX);
@@ -397,6 +408,117 @@ static void fill(struct flight *f, uint8_t priority_min, char **bucket)
             break;
         }
     }
+}
+
+/* ---- whether the store unpacks ---- */
+
+/* Returns the path of the object in the tar on trial, or NULL; free(). */
+static char *member_path(const struct flight *f)
+{
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
+    struct spool_object o;
+    struct err err;
+
+    CHECK(f->is_trial && f->count == 1); /* fill adds none to such a tar. */
+    if (spool_get_checked(f->sync->spool, f->ids[0], &o, &text, &err) != 0) {
+        return nullptr; /* The next attempt to send it finds out why. */
+    }
+    return path_of(f->sync, &o);
+}
+
+static void on_tar_removed(void *arg, int code, const struct uplink_answer *a,
+                           const char *why)
+{
+    struct flight *f = arg;
+
+    (void)sync_landed(f, code, a, why);
+    sync_pump(f->sync);
+}
+
+/* The object goes again by itself, also if the store refuses this deletion. */
+static void remove_tar(struct flight *f)
+{
+    char *member = member_path(f), *path = nullptr;
+
+    if (member != nullptr) {
+        member[1 + strcspn(member + 1, "/")] = '\0';
+        path = tar_path(f, member + 1);
+    }
+    sync_all_again(f);
+    if (path != nullptr) {
+        sync_send(f, FLIGHT_BATCH,
+                  &(struct uplink_request){.method = "DELETE", .path = path},
+                  on_tar_removed);
+    }
+    free(path);
+    free(member);
+}
+
+/* An older version may have the key, so only the MD5 is evidence. */
+static bool shows_member(const struct flight *f, const struct uplink_answer *a)
+{
+    const char *etag = http_field(a->head, "ETag");
+    char hex[2 * PRIM_MD5 + 1];
+
+    return a->status == 200 && etag != nullptr &&
+           strcasestr(etag, text_hex(f->member_md5, PRIM_MD5, hex)) != nullptr;
+}
+
+static void end_trial(struct flight *f, const struct uplink_answer *a)
+{
+    struct sync *s = f->sync;
+    const struct s3_outcome o = sync_s3_classify(a, &(struct s3_expected){});
+
+    if (shows_member(f, a)) {
+        s->unpacks = true;
+        all_delivered(f);
+        sync_remember(s, false);
+        return;
+    }
+    if (a->status != 200 && o.verdict == S3_VERDICT_RETRY) {
+        sync_s3_failed(s, a, &o);
+        sync_all_again(f);
+        return;
+    }
+    if (s->snowball) {
+        log_line(LOG_WARN,
+                 "the store does not show that it unpacks tar archives; "
+                 "sending each object by itself from now on",
+                 nullptr);
+    }
+    s->snowball = false;
+    if (a->status == 404) {
+        remove_tar(f);
+    } else {
+        sync_all_again(f);
+    }
+}
+
+static void on_member(void *arg, int code, const struct uplink_answer *a,
+                      const char *why)
+{
+    struct flight *f = arg;
+
+    if (sync_landed(f, code, a, why)) {
+        end_trial(f, a);
+    } else {
+        sync_all_again(f);
+    }
+    sync_pump(f->sync);
+}
+
+static void look_for_member(struct flight *f)
+{
+    char *path = member_path(f);
+
+    if (path == nullptr) {
+        sync_all_again(f);
+        return;
+    }
+    sync_send(f, FLIGHT_BATCH,
+              &(struct uplink_request){.method = "HEAD", .path = path},
+              on_member);
+    free(path);
 }
 
 /* ---- the next ---- */
@@ -467,6 +589,7 @@ bool sync_s3_start(struct flight *f, uint8_t priority_min, uint64_t *large)
         return false;
     }
     buf_clear(&f->body);
+    f->is_trial = !s->unpacks;
     if (!s->snowball || e->stored_size > SMALL_MAX ||
         !add_member(f, id, &bucket)) {
         return start_one(f, id);

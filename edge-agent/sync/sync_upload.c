@@ -1,5 +1,6 @@
 #include "edge-agent/sync/sync_upload.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,6 +33,14 @@ static char *file_path(const struct sync *s, unsigned slot)
     return mem_printf("%s/upload.json", s->data);
 }
 
+static char *digests_path(const struct sync *s, unsigned slot)
+{
+    if (slot > 0) {
+        return mem_printf("%s/upload-%u.parts", s->data, slot);
+    }
+    return mem_printf("%s/upload.parts", s->data);
+}
+
 static bool is_numbered_file(const struct large *l)
 {
     return l != NULL && l->id == FILE_ID && l->sequence != 0;
@@ -49,6 +58,9 @@ void sync_upload_keep(struct sync *s)
     json_write_u64(&w, "id", l->id);
     json_write_text(&w, "upload", l->upload);
     json_write_text(&w, "path", l->path);
+    if (l->was_lost) {
+        json_write_bool(&w, "was_lost", true);
+    }
     if (is_numbered_file(l)) {
         json_write_u64(&w, "sequence", l->sequence);
         json_write_u64(&w, "mark", l->mark);
@@ -66,7 +78,10 @@ void sync_upload_keep(struct sync *s)
 void sync_upload_forget(struct sync *s)
 {
     char *path = file_path(s, s->large->slot);
+    char *digests = digests_path(s, s->large->slot);
 
+    unlink(digests);
+    free(digests);
     unlink(path);
     if (is_numbered_file(s->large)) {
         (void)fs_sync_dir(s->data, NULL); /* before the floor passes it */
@@ -93,6 +108,7 @@ struct large *sync_upload_find(const struct sync *s, unsigned slot)
         l->upload = mem_strdup(json_text_or(root, "upload", ""));
         l->path = mem_strdup(json_text_or(root, "path", ""));
         l->sequence = json_u64_or(root, "sequence", 0);
+        l->was_lost = json_is_true(root, "was_lost");
         l->mark = json_u64_or(root, "mark", 0);
         l->identity = mem_strdup(json_text_or(root, "file", ""));
     }
@@ -127,6 +143,11 @@ static bool move_record(struct sync *s, unsigned slot)
     bool moved = rename(from, to) == 0;
 
     if (moved) {
+        free(from);
+        free(to);
+        from = digests_path(s, s->large->slot);
+        to = digests_path(s, slot);
+        (void)rename(from, to); /* Most uploads have none. */
         s->large->slot = slot;
     }
     free(from);
@@ -299,6 +320,71 @@ void sync_upload_set_part(struct large *l, size_t i, char *etag, uint64_t size)
         l->parts = mem_realloc(l->parts, (i + PARTS_PAGE) * sizeof l->parts[0]);
     }
     l->parts[i] = (struct part){etag, (uint32_t)size};
+}
+
+static bool etag_is_md5(const struct large *l, const uint8_t md5[PRIM_MD5])
+{
+    char hex[2 * PRIM_MD5 + 1];
+
+    return text_ieq(l->parts[l->done].etag, text_hex(md5, PRIM_MD5, hex));
+}
+
+/* Gives the digest of the next part, and opens the file of digests, or gives
+ * -1.
+ */
+static int open_digests(const struct sync *s, const uint8_t md5[PRIM_MD5],
+                        int flags, uint8_t digest[PRIM_MD5])
+{
+    const struct large *l = s->large;
+    [[gnu::cleanup(buf_free)]] struct buf facts = {};
+    char *path = digests_path(s, l->slot);
+    int fd = open(path, flags | O_CLOEXEC, 0600);
+
+    buf_append(&facts, md5, PRIM_MD5);
+    buf_printf(&facts, "%s %s", l->parts[l->done].etag, l->upload);
+    prim_md5(facts.data, facts.len, digest);
+    free(path);
+    return fd;
+}
+
+void sync_upload_note_part(const struct sync *s, const uint8_t md5[PRIM_MD5])
+{
+    const struct large *l = s->large;
+    uint8_t digest[PRIM_MD5];
+    int fd;
+
+    CHECK(l->done < l->part_count); /* The part has its ETag by now. */
+    if (l->id == FILE_ID || etag_is_md5(l, md5)) {
+        return;
+    }
+    fd = open_digests(s, md5, O_WRONLY | O_CREAT, digest);
+    if (fd < 0) {
+        return;
+    }
+    if (pwrite(fd, digest, PRIM_MD5, (off_t)(l->done * PRIM_MD5)) == PRIM_MD5) {
+        (void)fdatasync(fd); /* A vehicle's power may end after any part. */
+    }
+    close(fd);
+}
+
+bool sync_upload_has_part(const struct sync *s, const uint8_t md5[PRIM_MD5])
+{
+    const struct large *l = s->large;
+    uint8_t digest[PRIM_MD5], noted[PRIM_MD5];
+    bool has;
+    int fd;
+
+    if (l->done >= l->listed || etag_is_md5(l, md5)) {
+        return l->done < l->listed;
+    }
+    fd = open_digests(s, md5, O_RDONLY, digest);
+    if (fd < 0) {
+        return false;
+    }
+    has = pread(fd, noted, PRIM_MD5, (off_t)(l->done * PRIM_MD5)) == PRIM_MD5 &&
+          memcmp(noted, digest, PRIM_MD5) == 0;
+    close(fd);
+    return has;
 }
 
 /* The numbers that are left must be enough for the rest, with room to spare. */

@@ -11,7 +11,12 @@
  * "file". An older agent aborts such an upload. Kept objects have the same
  * records in upload-1.json to upload-4.json. When a higher priority interrupts
  * an upload, its record moves to one of upload-5.json to upload-14.json, by its
- * class, so that the upload can go on later.
+ * class, so that the upload can go on later. "was_lost" says that the store has
+ * lost an earlier upload of the object.
+ *
+ * A part's ETag need not be its MD5, for example with SSE-KMS. For such parts,
+ * a file beside the record, such as upload.parts, has a digest of both values.
+ * A missing or damaged digest only makes its part go again.
  *
  * Threads: the agent's loop.
  */
@@ -56,7 +61,8 @@ struct large {
     bool advanced; /* a part has arrived since it began or went on */
     bool fresh;    /* its end is told for the first time */
     bool must_wait; /* sync_note_sending has set its object aside */
-    unsigned strikes;
+    bool was_lost;  /* an earlier upload of its object */
+    unsigned strikes; /* refusals of its step, in a row */
     struct intake_envelope *envelope;
     bool more; /* of the envelope */
     uint64_t size;
@@ -76,6 +82,19 @@ struct large {
 /* sync_large.c: gives the idle upload's object back to the plan. A file cannot
  * be sealed twice with one key, so its upload waits in s->suspended. */
 void sync_large_interrupt(struct sync *s);
+
+/* sync_large_refused.c: acts on the store's refusal of a step. */
+void sync_large_refused(struct sync *s, const struct uplink_answer *a,
+                        const struct s3_outcome *o);
+/* sync_large.c: aborts the upload, because nobody wants it any more. */
+void sync_large_abandon(struct sync *s);
+/* Forgets the upload, which is complete or does not exist. */
+void sync_large_end(struct sync *s);
+/* Leaves the place to other objects. The upload goes on later. */
+void sync_large_put_off(struct sync *s);
+/* Gives a file back to its source. Its upload cannot go on later, because the
+ * file is then sealed with another key. */
+void sync_large_close_file(struct sync *s, int code, const char *why);
 
 /* Records s->large. A failure is logged. */
 void sync_upload_keep(struct sync *s);
@@ -100,6 +119,13 @@ void sync_upload_free(struct large *l); /* NULL is nothing */
 /* Sets the part with the number @i + 1, which is at most one more than @l has.
  * Takes @etag. */
 void sync_upload_set_part(struct large *l, size_t i, char *etag, uint64_t size);
+/* Notes that the store has given the next part of s->large, which has @md5, its
+ * ETag. */
+void sync_upload_note_part(const struct sync *s, const uint8_t md5[PRIM_MD5]);
+/* Returns true if the store has listed the next part, with the bytes of @md5.
+ */
+[[nodiscard]] bool sync_upload_has_part(const struct sync *s,
+                                        const uint8_t md5[PRIM_MD5]);
 /* Passes the numbers that the next part, of @size bytes, must not get. A part
  * that was given up may still arrive, and would replace a later one of its
  * number. So a number is used again only for the same bytes. */

@@ -27,9 +27,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         for name, value in {**headers, "Content-Length": len(answer)}.items():
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(answer)
+        if self.command != "HEAD":
+            self.wfile.write(answer)
 
-    do_PUT = do_POST = do_DELETE = serve
+    do_HEAD = do_GET = do_PUT = do_POST = do_DELETE = serve
 
 
 class ScriptedStore(http.server.ThreadingHTTPServer):
@@ -54,6 +55,8 @@ class ScriptedStore(http.server.ThreadingHTTPServer):
     def perform(self, method, target, body):
         path, _, query = target.partition("?")
         key = urllib.parse.unquote(path[1:])
+        if method in ("HEAD", "GET"):
+            return error(501, "NotImplemented")
         if method == "DELETE":
             if not query:
                 self.objects.pop(key, None)

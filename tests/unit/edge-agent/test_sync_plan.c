@@ -69,6 +69,48 @@ static void classes_come_first_then_age(void **state)
     spool_index_free(x);
 }
 
+static void a_refused_object_steps_back_until_another_has_passed(void **state)
+{
+    struct spool_index *x = spool_index_new();
+    struct sync_plan p;
+
+    (void)state;
+    for (uint64_t id = 1; id <= 4; id++) {
+        add(x, id, 5, id == 2 ? 1 : (uint32_t)id, 10);
+    }
+    sync_plan_init(&p, false);
+    sync_plan_step_back(&p, (struct sync_suspect){.id = 1, .hash = 1});
+    assert_int_equal(next(&p, x, 100), 3); /* 2 has the key of 1. */
+    assert_false(sync_plan_suspect(&p, 1).others_passed);
+    sync_plan_note_passed(&p, 3);
+    assert_true(sync_plan_suspect(&p, 1).others_passed);
+    assert_int_equal(next(&p, x, 100), 1);
+    assert_int_equal(next(&p, x, 100), 4);
+    assert_int_equal(next(&p, x, 100), 0);
+    spool_index_free(x);
+}
+
+static void an_object_that_begins_again_goes_last_of_its_priority(void **state)
+{
+    struct spool_index *x = spool_index_new();
+    struct sync_plan p;
+
+    (void)state;
+    for (uint64_t id = 1; id <= 4; id++) {
+        add(x, id, id == 4 ? 3 : 5, (uint32_t)id, 10);
+    }
+    sync_plan_init(&p, false);
+    sync_plan_step_back(
+        &p, (struct sync_suspect){
+                .id = 1, .hash = 1, .priority = 5, .was_lost = true});
+    for (int i = 0; i < 4; i++) {
+        static const uint64_t want[] = {2, 3, 1, 4};
+        assert_int_equal(next(&p, x, 100), want[i]);
+        sync_plan_note_passed(&p, want[i]);
+    }
+    spool_index_free(x);
+}
+
 static void priorities_come_before_numbers(void **state)
 {
     struct spool_index *x = spool_index_new();
@@ -351,6 +393,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(classes_come_first_then_age),
+        cmocka_unit_test(a_refused_object_steps_back_until_another_has_passed),
+        cmocka_unit_test(an_object_that_begins_again_goes_last_of_its_priority),
         cmocka_unit_test(priorities_come_before_numbers),
         cmocka_unit_test(nothing_overtakes_what_is_older_of_its_key),
         cmocka_unit_test(a_large_one_left_out_keeps_its_key),

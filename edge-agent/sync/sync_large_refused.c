@@ -1,0 +1,101 @@
+/* sync_large_refused.c: acts on a refusal of a step of the upload in parts. */
+#include <string.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "edge-agent/sync/sync_reference.h"
+#include "edge-agent/sync/sync_upload.h"
+#include "fleet/batch.h"
+
+/* Ends the upload, with an abort unless the store has said that it has none. */
+static void end_upload(struct sync *s, const struct s3_outcome *o)
+{
+    if (strcmp(o->code, "NoSuchUpload") == 0) {
+        sync_large_end(s);
+    } else {
+        sync_large_abandon(s);
+    }
+}
+
+/* Lets the object be chosen again, for a new upload. */
+static void start_over(struct sync *s, const struct s3_outcome *o)
+{
+    uint64_t id = s->large->id;
+
+    sync_large_close_file(s, ERR_UNAVAILABLE, "");
+    end_upload(s, o);
+    sync_plan_put_back(&s->plan, id);
+}
+
+static void set_aside(struct sync *s, const struct uplink_answer *a,
+                      const struct s3_outcome *o)
+{
+    if (blame_is_loss(o->code)) {
+        sync_succeeded(s);
+        sync_refused(s, s->large->id,
+                     "the store keeps aborting the upload of a large object, "
+                     "perhaps by a lifecycle rule, so the upload begins again");
+    } else {
+        sync_s3_set_aside(s, s->large->id, a, o);
+    }
+    sync_large_close_file(s, ERR_DENIED, o->code);
+    end_upload(s, o);
+}
+
+static void follow_blame(struct sync *s, const struct uplink_answer *a,
+                         const struct s3_outcome *o)
+{
+    struct large *l = s->large;
+    const uint64_t id = l->id;
+    enum blame blame;
+
+    l->strikes += o->verdict != S3_VERDICT_RETRY;
+    blame = sync_blame(s, id, o->verdict, o->code);
+    switch (blame) {
+        case BLAME_UPLOAD:
+            log_line(LOG_WARN,
+                     "the store has lost the upload of a large object; "
+                     "starting again",
+                     nullptr);
+            s->file_was_lost |= id == FILE_ID;
+            start_over(s, o);
+            break;
+        case BLAME_OBJECT:
+            s->file_was_lost &= id != FILE_ID;
+            set_aside(s, a, o);
+            break;
+        case BLAME_SUSPECT:
+            CHECK(id != FILE_ID); /* Only a held object is ever a suspect. */
+            sync_s3_set_aside(s, id, a, o);
+            sync_large_put_off(s);
+            break;
+        case BLAME_UNKNOWN:
+        case BLAME_STORE:
+            sync_s3_failed(s, a, o);
+            sync_put_off(s, id);
+            /* Without an upload, it loses nothing by leaving its place. */
+            if (blame == BLAME_UNKNOWN && l->upload == nullptr) {
+                start_over(s, o);
+            }
+            break;
+    }
+}
+
+void sync_large_refused(struct sync *s, const struct uplink_answer *a,
+                        const struct s3_outcome *o)
+{
+    struct large *l = s->large;
+
+    if (s->store == nullptr && sync_conflict(a) != 0) {
+        sync_copied(s, l->sequence);
+    } else if (l->is_reference &&
+               http_field(a->head, BATCH_NAME_TAKEN_HEADER) != nullptr) {
+        sync_reference_rename(s, l->id);
+        sync_large_abandon(s);
+    } else if (l->is_conditional && sync_own_key_heed(s, l->id, a, o)) {
+        start_over(s, o);
+    } else {
+        follow_blame(s, a, o);
+    }
+}
