@@ -101,7 +101,9 @@ def upgrade(c):
 def fetch(c, first, last):
     """Asks the dashcam for the time from the middle of one clip to that of another. Returns the keys that it gets."""
     since, until = (f"$(date -d @{seconds} +%FT%T.%3NZ)" for seconds in (first.end_s - 1.5, last.end_s - 1))
-    urls = c.admin.sh(f"godwit edge fetch {c.dashcam.name} --since {since} --until {until} --wait --objects", timeout=WAIT_S)
+    # The camera restarts between two clips, so the period may have gaps.
+    urls = c.admin.sh(f"godwit edge fetch {c.dashcam.name} --since {since} --until {until} --wait --objects || [ $? = 1 ]",
+                      timeout=WAIT_S)
     return re.findall(r"^s3://videos/(.+)", urls, re.M)
 
 
