@@ -180,7 +180,9 @@ static const struct loss_kind kinds[] = {
      "SELECT id, id FROM drive WHERE state <> 2", NONE("drive WHERE id = ?1")},
     {"new buckets that are lost", OF_NEWER, false,
      "SELECT name, name FROM bucket", NONE("bucket WHERE name = ?1")},
-    {"new users that are lost", OF_NEWER, false, "SELECT name, name FROM user",
+    /* A person's record returns with the next sign-in. */
+    {"new users that are lost", OF_NEWER, false,
+     "SELECT name, name FROM user WHERE name NOT GLOB '/provider:keys:*'",
      NONE("user WHERE name = ?1")},
     {"newly enrolled devices that must be enrolled again", OF_NEWER, false,
      "SELECT name, name, number FROM device WHERE state = 1",
