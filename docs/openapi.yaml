@@ -1957,13 +1957,13 @@ paths:
                 sealed_prefix: {type: string, description: "With the defaults of a group that seals names: the group's prefix, the device's sealed name and /"}
                 expires_ms: {type: integer, minimum: 1, maximum: 31536000000, default: 3600000, description: "How long the code is valid"}
                 bucket: {type: string}
-                prefix: {type: string, description: "Without one, the device has the whole bucket. Unless the bucket has versioning, it must not overlap that of another device which is not revoked"}
+                prefix: {type: string, description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device's name and / are added"}
                 seal: {type: string, description: "end-to-end, age or cluster"}
                 names: {type: boolean, description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}
                 read: {type: boolean}
                 write_only: {type: boolean, description: "Allow no deletions. The bucket needs versioning"}
                 recipients: {type: array, items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}
-                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A group's must not be empty, and each device's name and / are added to it"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
+                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device's name and / are added"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
       responses:
         "200":
           description: The code is shown this once
@@ -2144,13 +2144,13 @@ paths:
               properties:
                 name: {type: string}
                 bucket: {type: string}
-                prefix: {type: string, description: "A group's must not be empty, and each device's name and / are added to it"}
+                prefix: {type: string, description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device's name and / are added"}
                 seal: {type: string, description: "end-to-end, age or cluster"}
                 names: {type: boolean, description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}
                 read: {type: boolean}
                 write_only: {type: boolean, description: "Allow no deletions. The bucket needs versioning"}
                 recipients: {type: array, items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}
-                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A group's must not be empty, and each device's name and / are added to it"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
+                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device's name and / are added"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
     delete:

@@ -20,8 +20,9 @@ constexpr uint64_t HOUR_MS = 3'600'000;
 #define TERMS(...)                                                             \
     IN_TEXT("bucket", "", __VA_ARGS__),                                        \
         IN_TEXT("prefix",                                                      \
-                "A group's must not be empty, and each device's name and / "   \
-                "are added to it",                                             \
+                "A device without one has the whole bucket. Unless that has "  \
+                "versioning, no two living devices' may overlap. A group's "   \
+                "must not be empty, and each device's name and / are added",   \
                 __VA_ARGS__),                                                  \
         IN_TEXT("seal", "end-to-end, age or cluster", __VA_ARGS__),            \
         IN_BOOLEAN("names",                                                    \
