@@ -176,7 +176,7 @@ def test_a_policy_that_opens_a_bucket_needs_consent(page, store):
     type_document(page, json.dumps({**policy, "Statement": [old, {
         **old, "Condition": {"StringEquals": {"aws:<b>é": "x"}}}]}))
     page.press("Review")
-    page.press("Save")
+    page.press("Make it public")
     page.sees('statement 2: the key "aws:<b>é" never occurs here', ".tray")
     page.press("Dismiss")
     page.go("#/buckets")

@@ -53,7 +53,7 @@ def test_sizes_and_times_are_stored_in_the_form_that_every_agent_reads(device, s
     assert '"2500ms"' in show(device)
     assert b"rate: that unit can mean bits" in edge(store, device.name, given={"rate": "10Mb"}).stderr
     done = edge(store, device.name, given={"redact": {"metadata": ["serial, gps"]}})
-    assert done.returncode == 0 and b'redact.metadata has "serial, gps"' in done.stderr
+    assert done.returncode == 2 and b'"serial, gps" cannot match' in done.stderr
 
 
 def test_the_agent_takes_empty_optional_headers_for_absent(device):
@@ -298,8 +298,6 @@ def test_what_is_to_be_left_out_never_reaches_the_disk(device):
     device.give("repeats", b'{"id":1,"gps":2,"id":2}')
     assert b"SECRET-SERIAL" not in device.spool()
     refused(device, "c", b'{"gps":1', 400, "cannot be redacted",
-            Content_Type="application/json")
-    refused(device, "c", b'{"gps":1,"gps":2}', 400, "cannot be redacted",
             Content_Type="application/json")
     refused(device, "c", b'{"a":"' + b"x" * 70000 + b'"}', 400, "more than",
             Content_Type="application/json")

@@ -526,15 +526,16 @@ def test_readings_from_before_their_rule_count_once(make_device, store):
     assert (rows[0]["meta_unit"], rows[1]["time"]) == ("C", "2020-03-04T09:00:00.120Z")
 
 
-def test_an_unreadable_object_from_before_the_rule_fails_no_export(make_device, store, tmp_path):
+def test_an_unreadable_object_from_before_the_rule_costs_no_file(make_device, store, tmp_path):
     def export(*flags):
         return store.cli("readings", "--ca", store.tls_ca, *flags, "--json",
                          "s3://sensors/" + d.key(""), "--output", str(tmp_path / "table"), check=False)
 
     def counts(key):
         done = export("--identity", str(key))
-        assert done.returncode == 0, done.stderr.decode()
-        return [json.loads(done.stdout)[name] for name in ("files_written", "objects_skipped")]
+        written, skipped = (json.loads(done.stdout)[name] for name in ("files_written", "objects_skipped"))
+        assert done.returncode == (skipped > 0), done.stderr.decode()
+        return [written, skipped]
 
     d = make_device()
     set_policy(d, {"gather": [{"prefix": "s/"}]})

@@ -115,8 +115,9 @@ def test_no_selector_replaces_another(server, s3, bucket, people):
 def test_a_selector_that_matches_nothing(server, s3, bucket, people):
     refused = said(server, "erase", people, "--subject", "x-amz-meta-person=17", check=False)
     assert refused.returncode != 0 and "write person=VALUE" in refused.stderr
+    assert said(server, "erase", people, "--subject", "person=", check=False).returncode == 2
     assert bucket not in said(server, "erase", "ls").stdout
-    for selector in ("--subject", "person=71"), ("--subject", "person="), ("--device", "typo"):
+    for selector in ("--subject", "person=71"), ("--device", "typo"):
         assert "no stored object matches" in said(server, "erase", people, *selector).stderr
     assert "no stored object matches" in said(server, "erase", f"{people}/bob/", "--recursive").stderr
     assert len(keys(s3, bucket)) == 3

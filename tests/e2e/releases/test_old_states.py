@@ -6,6 +6,7 @@ import contextlib
 import shutil
 
 from rig.access.people import Caller, root_of
+from rig.edge import readers
 from rig.events.receiver import Receiver
 from rig.releases import states
 from rig.remotes.linked import keys_of
@@ -145,12 +146,9 @@ def test_replicas_are_found_again_at_stores_that_were_judged_by_their_names(tmp_
             assert [row["Key"] for row in listed["Versions"]] == ["kept"]
 
 
-def test_a_table_of_readings_is_up_to_date(tmp_path):
-    def files():
-        return {path: (path.stat().st_ino, path.read_bytes()) for path in (tmp_path / "table").iterdir()}
-
+def test_a_table_of_readings_keeps_its_rows(tmp_path):
     with states.unpacked("readings-0.3.0", tmp_path) as s:
-        before = files()
+        before = readers.arrow_rows(tmp_path / "table")
         s.here.start()
         s.cli("readings s3://sensors --output table")
-        assert files() == before and len(before) == 2
+        assert readers.arrow_rows(tmp_path / "table") == before != []

@@ -183,6 +183,8 @@ def test_a_site_that_has_left_knows_no_key_that_works_even_after_a_restore(sites
         assert b"public-read  off" in b.cli("bucket", "show", "bkt").stdout
     assert answers("theirs", a, b) == {"OK"}
     assert b"public-read  on" in b.cli("bucket", "show", "bkt").stdout
+    a.server.client().delete_public_access_block(Bucket="bkt")  # The site that has left lacks what `off` has set.
+    wait_until_synced(a, b)
 
 
 def test_an_alarm_lasts_while_a_rotation_waits_for_a_site_that_is_down(sites):

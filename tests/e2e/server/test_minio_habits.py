@@ -178,7 +178,7 @@ def test_a_lock_is_shown_to_those_who_may_read_it(store):
     for action, parts in (("GetObject", set()), ("GetObjectLegalHold", hold), ("GetObjectRetention", retention),
                           ("Get*", hold | retention), ("ReplicateObject", hold | retention)):
         user = session_of(store, scenes.policy((f"s3:GetObject s3:{action}", "court/*")))
-        assert shown(user) == [parts if store.as_minio else hold | retention] * 2, action
+        assert shown(user) == [parts] * 2, action
 
 
 def test_a_bearer_token_of_an_application_is_ignored(store):
