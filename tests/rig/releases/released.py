@@ -45,6 +45,7 @@ from typing import Any
 
 from rig import ROOT
 from rig import server as server_module
+from rig.ports import free_port
 from rig.releases.release import Release
 from rig.s3.s3http import S3
 from rig.server import Server, environment, run_godwit
@@ -56,7 +57,7 @@ PORTS = {"one": 21920, "far": 21921, "twin": 21922, "c1": 21923, "c2": 21924, "c
          "drill": 21926, "worn": 21927, "plant": 21928, "heir": 21929}
 FIRST_FORMATS = {"drill": 10, "worn": 12, "plant": 13, "heir": 14}
 CLUSTER_PORTS = {"c1": 21933, "c2": 21934, "c3": 21935}
-HOOK_PORT, AGENT_PORT, CLOSED_PORT, TEAM_PORT = 21940, 21941, 21942, 21943
+HOOK_PORT, CLOSED_PORT, TEAM_PORT = 21940, 21942, 21943
 MINIO_PORT, PLAIN_PORT = 21944, 21945  # of relays before `far`
 MEMBERS = tuple(CLUSTER_PORTS)
 
@@ -88,6 +89,7 @@ class Estate:
         self.release = release
         self.folder = folder
         self.agent: subprocess.Popen[bytes] | None = None
+        self.agent_port = free_port()
         self.edge = os.environ.get("GODWIT_EDGE") or os.path.join(
             os.path.dirname(server_module.GODWIT), "godwit-edge")
         self.servers = {name: self._server(name) for name in PORTS
@@ -173,8 +175,9 @@ class Estate:
                    env=environment()).stdout
 
     def start_agent(self, data: str = "device", *flags: str) -> None:
+        self.stop_agent()  # A test that has failed leaves its agent running.
         self.agent = agent = subprocess.Popen(
-            [self.edge, "run", "--data", data, "--listen", f"127.0.0.1:{AGENT_PORT}", *flags],
+            [self.edge, "run", "--data", data, "--listen", f"127.0.0.1:{self.agent_port}", *flags],
             cwd=self.folder, env=environment(), stdin=subprocess.DEVNULL)
 
         def is_ready() -> bool:
@@ -241,7 +244,7 @@ class Estate:
                                f"--users {users} --json")
 
     def to_agent(self, method: str, path: str, body: bytes = b"", headers: dict[str, str] | None = None) -> Any:
-        return S3("127.0.0.1", AGENT_PORT, "", "").request(
+        return S3("127.0.0.1", self.agent_port, "", "").request(
             method, path=path, body=body, headers=headers or {}, sign=False)
 
     def stop_agent(self) -> None:
