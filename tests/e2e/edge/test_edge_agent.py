@@ -153,7 +153,7 @@ def envelopes(a):
             key = int.from_bytes(p[at + 12:at + 14], "little")
             meta = int.from_bytes(p[at + 14:at + 16], "little")
             body = at + 88 + key + meta
-            if p[at + 48] == 1 and p[at + 50] == 0:
+            if p[at + 48] == 1 and (p[at + 50] & ~8) == 0:  # 8 only marks the first of a key.
                 head = (b"GWSE\x01" + p[at + 51:at + 52] +
                         n.to_bytes(2, "little") + p[at + 52:at + 56])
                 yield (p[at + 88:at + 88 + key].decode(),
