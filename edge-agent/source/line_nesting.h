@@ -4,7 +4,10 @@
  * is an item of the member "gps". So one byte of state follows the brackets
  * that members have left open. It is 0 outside them. Its low six bits count the
  * brackets, bit 6 says that the value is not indented, and bit 7 that a
- * value is still to come.
+ * value is still to come. Bit 6 by itself marks an array that has no name.
+ *
+ * An indented line such as `  52.5,` is an item even if no line has begun its
+ * value, and so is the one that its comma announces.
  *
  * Threads: any; it is pure.
  */

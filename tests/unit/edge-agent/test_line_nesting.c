@@ -37,6 +37,17 @@ static const char *const cases[][2] = {
     {"  \"gps\": [\n{\n  \"a\": 1\n}\n  7\n", "mwiww"},
     {"got {\"gps\": [1,\nnext line\n21.5\nnext line\n21.5\n", "wwiww"},
     {"[ 1.5] eth0 {\n  42\n[warning\n  43\n", "wwww"},
+    /* The line with the name is missing. */
+    {"    52.5,\n    \"N\",\n    13.4\n  ]\n}\n  7\n", "iiiwww"},
+    {"    -1e3,\nhello\n    null\n  7\n", "iwiw"},
+    {"    },\n    {\"lat\": 1}\n  ]\n", "wiw"},
+    {"    {\"lat\": 1},\n    {\"lat\": 2}\n  ]\n", "miw"},
+    {"    ],\n    [\n      1\n    ]\n  ]\n  7\n", "wwiwww"},
+    {"   13.4]}\n  7\n", "iw"},
+    /* These only look like that. */
+    {"[\n  1,\n  2\n]\n  3,\n", "wwwwi"},
+    {"1,2,\n  retry,\n  1 file,\n  12:00,\n  [1, 2]\n  7\n", "wwwwww"},
+    {"  File \"a.py\", line 3,\n\tat a.B(B.java:1)\n  ...,\n", "www"},
 };
 
 static void the_parts_of_a_value_are_told(void **state)
