@@ -18,6 +18,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/files/fs.h"
+#include "base/files/mount.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -250,69 +251,6 @@ void disk_trace(const char *sys, dev_t device, struct disk *out)
 
 /* ---- file systems without a block device of their own ---- */
 
-/* A line of /proc/self/mountinfo (proc(5)). */
-struct mount {
-    char *line;   /* owns the texts */
-    dev_t device; /* the same for all subvolumes, unlike that of stat */
-    const char *type, *source, *options;
-};
-
-/* Returns the first line of @path that begins with @prefix, or NULL. */
-static char *find_line(const char *path, const char *prefix)
-{
-    FILE *file = fopen(path, "re");
-    char *line = NULL;
-    size_t size = 0;
-
-    if (file == NULL) {
-        return NULL;
-    }
-    while (getline(&line, &size, file) > 0) {
-        if (text_starts(line, prefix)) {
-            fclose(file);
-            return line;
-        }
-    }
-    fclose(file);
-    free(line);
-    return NULL;
-}
-
-static char *mount_line(int fd)
-{
-    static const char label[] = "mnt_id:";
-    char text[64], *info;
-
-    snprintf(text, sizeof text, "/proc/self/fdinfo/%d", fd);
-    info = find_line(text, label);
-    if (info == NULL) {
-        return NULL;
-    }
-    snprintf(text, sizeof text, "%lu ",
-             strtoul(info + strlen(label), NULL, 10));
-    free(info);
-    return find_line("/proc/self/mountinfo", text);
-}
-
-/* The caller frees @out->line, whatever the result. */
-static bool find_mount(int fd, struct mount *out)
-{
-    static const char separator[] = " - ";
-    char *rest = out->line = mount_line(fd);
-
-    strsep(&rest, " "); /* its id */
-    strsep(&rest, " "); /* that of its parent */
-    if (rest == NULL || strstr(rest, separator) == NULL) {
-        return false;
-    }
-    out->device = parse_device(rest);
-    rest = strstr(rest, separator) + strlen(separator);
-    out->type = strsep(&rest, " ");
-    out->source = strsep(&rest, " ");
-    out->options = strsep(&rest, "\n");
-    return out->options != NULL;
-}
-
 static void trace_btrfs(int fd, struct disk *out)
 {
     struct btrfs_ioctl_fs_info_args info = {0};
@@ -370,7 +308,7 @@ static void identify(int fd, bool is_upper, struct disk *out)
     fstat(fd, &folder);
     out->file_system = on_this_machine(folder.st_dev);
     disk_trace("/sys", folder.st_dev, out);
-    if (major(folder.st_dev) != 0 || !find_mount(fd, &m)) {
+    if (major(folder.st_dev) != 0 || !mount_find(fd, &m)) {
         free(m.line);
         return;
     }

@@ -12,10 +12,13 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/files/fs.h"
+#include "base/files/mount.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "crypto/prim.h"
 #include "edge-agent/agent.h"
+#include "edge-agent/link/file_times.h"
 #include "edge-agent/link/file_volume.h"
 #include "edge-agent/link/small_file.h"
 #include "edge-agent/source/known_sources.h"
@@ -26,6 +29,9 @@
 static const char FILE_NAME[] = "watch-modes";
 static constexpr size_t HASH_BYTES = 8;
 static constexpr size_t ENTRIES_MAX = 200; /* one block; the oldest gives way */
+static constexpr uint32_t TYPE_JFFS2 = 0x72b6;
+/* It keeps its inodes, but its f_fsid is only the number of its device. */
+static constexpr uint32_t TYPE_F2FS = 0xf2f52010;
 
 struct entry {
     uint8_t real[HASH_BYTES], given[HASH_BYTES];
@@ -255,35 +261,95 @@ void watch_modes_free(struct watch_record *r)
     free(r);
 }
 
-/* Uses only what lasts from boot to boot, so all of tmpfs count as one. The
- * inode tells the folders of one disk apart that are bound to this place. */
-static bool hash_volume(const char *place, uint8_t out[HASH_BYTES])
+/* Nobody exchanges the root file system, or flash that is soldered on. */
+static bool is_built_in(int fd, const struct statfs *fs)
 {
-    int fd = open(place, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat own, root;
+
+    return (uint32_t)fs->f_type == TYPE_JFFS2 ||
+           (fstat(fd, &own) == 0 && stat("/", &root) == 0 &&
+            own.st_dev == root.st_dev);
+}
+
+/* Returns a name that ends with this mount, or NULL. */
+static char *name_mount(int fd)
+{
+    [[gnu::cleanup(buf_free)]] struct buf boot = {};
+    const uint64_t mount = file_mount_id_of(fd);
+    struct stat st;
+    struct err why;
+
+    if (fstat(fd, &st) != 0 ||
+        fs_read("/proc/sys/kernel/random/boot_id", 64, &boot, &why) != 0) {
+        return nullptr;
+    }
+    return mem_printf("%.*s %llu %llu", (int)boot.len, (const char *)boot.data,
+                      (unsigned long long)mount, (unsigned long long)st.st_dev);
+}
+
+/* The inode tells the folders of one disk apart that are bound to this place.
+ * All volumes there that are known only by their mount get the same
+ * @out->given.
+ */
+static bool hash_open_volume(int fd, const char *place, struct entry *out)
+{
     struct file_volume v;
     struct statfs fs;
     struct statx st;
 
+    if (!file_volume_identify(fd, 0, &v) || fstatfs(fd, &fs) != 0 ||
+        statx(fd, "", AT_EMPTY_PATH, STATX_INO, &st) != 0) {
+        return false;
+    }
+    const bool has_serial =
+        v.id != v.fsid_id ||
+        (v.keeps_inodes && (uint32_t)fs.f_type != TYPE_F2FS);
+    const bool is_bound =
+        v.keeps_inodes && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+    char *name = has_serial || is_built_in(fd, &fs) ? mem_printf("%s", "")
+                                                    : mount_share_name(fd);
+    const bool lasts = name != nullptr;
+
+    if (!lasts && (name = name_mount(fd)) == nullptr) {
+        return false;
+    }
+    char *text = mem_printf(
+        "%x %x %llu %s%s", (unsigned)fs.f_type, has_serial ? v.id : 0,
+        is_bound ? (unsigned long long)st.stx_ino : 0, name, place);
+    char *slot = mem_printf("mount %s", place);
+
+    hash(text, out->real);
+    hash(lasts ? text : slot, out->given);
+    free(slot);
+    free(text);
+    free(name);
+    return true;
+}
+
+static bool hash_volume(const char *place, struct entry *out)
+{
+    int fd = open(place, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
     if (fd < 0) {
         return false;
     }
-    bool is_known = file_volume_identify(fd, 0, &v) && fstatfs(fd, &fs) == 0 &&
-                    statx(fd, "", AT_EMPTY_PATH, STATX_INO, &st) == 0;
+    bool is_known = hash_open_volume(fd, place, out);
 
     close(fd);
-    if (!is_known) {
-        return false;
-    }
-    bool is_bound =
-        v.keeps_inodes && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
-    char *text =
-        mem_printf("%x %x %llu %s", (unsigned)fs.f_type,
-                   v.keeps_inodes || v.id != v.fsid_id ? v.id : 0,
-                   is_bound ? (unsigned long long)st.stx_ino : 0, place);
+    return is_known;
+}
 
-    hash(text, out);
-    free(text);
-    return true;
+/* A mount replaces the one before it, so that mounts do not fill the record. */
+static void add_volume(struct watch_record *r, const struct entry *volume)
+{
+    struct entry *before = find(r, volume, true);
+
+    if (before == nullptr) {
+        add(r, volume);
+        return;
+    }
+    *before = *volume;
+    r->has_changed = true;
 }
 
 enum watch_mode watch_modes_meet(struct watch_record *r, const char *dir,
@@ -292,7 +358,7 @@ enum watch_mode watch_modes_meet(struct watch_record *r, const char *dir,
     struct entry volume = {.mode = WATCH_MODE_FOUND_EMPTY}, folder = {};
     char *real = realpath(dir, nullptr);
     char *place = mem_printf("%s/%s", real != nullptr ? real : dir, path);
-    bool is_known = hash_volume(place, volume.real);
+    bool is_known = hash_volume(place, &volume);
     struct err why;
 
     hash(real != nullptr ? real : dir, folder.real);
@@ -305,8 +371,7 @@ enum watch_mode watch_modes_meet(struct watch_record *r, const char *dir,
     struct entry *old = find(r, &folder, true);
 
     if (is_empty && is_known) {
-        memcpy(volume.given, volume.real, HASH_BYTES);
-        add(r, &volume);
+        add_volume(r, &volume);
     } else if (!is_empty && old != nullptr) {
         old->mode = WATCH_MODE_UNDECIDED;
         r->has_changed = true;

@@ -10,6 +10,9 @@
  * of the folder's real path, the same of the path as it was given, the mode
  * (u8), and whether subfolders were watched (u8). A volume that was found empty
  * has an entry too, in which both hashes are that of its place and identity.
+ * That is its serial number or the name of its share. A volume that has neither
+ * and could be exchanged is known only while its mount lasts, and its second
+ * hash is that of the place alone.
  *
  * Threads: the agent's loop.
  */

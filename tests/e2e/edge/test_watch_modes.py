@@ -2,6 +2,7 @@
 
 Method: an agent without a store is started again and again, with and without the mode."""
 import os
+import re
 import subprocess
 
 import pytest
@@ -135,3 +136,32 @@ def test_an_archive_that_is_mounted_later_is_left(agent, tmp_path, place):
     finally:
         agent.kill()
         subprocess.run(["umount", queue / place], check=True)
+
+
+@pytest.mark.parametrize("first, second, drains", [
+    ("//nas/queue", "//nas/archive", False), ("nas:/queue", "nas:/queue", True), ("card", "card", False)])
+def test_a_volume_without_a_serial_number_is_not_taken_for_another(agent, tmp_path, first, second, drains):
+    """ramfs has no serial number, and takes any text for its source. Its files wait for a minute, so the question shows the mode."""
+    queue = tmp_path / "queue"
+    if subprocess.run(["mount", "-t", "ramfs", first, queue], capture_output=True).returncode != 0:
+        pytest.skip("needs root")
+    try:
+        if first == "card" and tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) < (6, 8):
+            pytest.skip("this kernel reuses the ids of mounts")
+        agent.restart(f"--watch={queue}")
+        eventually(lambda: (tmp_path / "data/watch-modes").stat().st_size == 48)  # It has the folder and the volume.
+        agent.stop()
+        record(queue / "waiting")
+        agent.start()
+        eventually(lambda: agent.status()["watch_waiting"] == 1)
+        assert not agent.question()
+        agent.stop()
+        subprocess.run(["umount", queue], check=True)
+        subprocess.run(["mount", "-t", "ramfs", second, queue], check=True)
+        record(queue / "old")
+        agent.start()
+        eventually(lambda: agent.status()["watch_waiting"] >= 1)
+        assert bool(agent.question()) != drains
+    finally:
+        agent.kill()
+        subprocess.run(["umount", queue], check=True)
