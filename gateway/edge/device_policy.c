@@ -15,9 +15,9 @@
 #include "crypto/tls/pki.h"
 #include "fleet/agent_needs.h"
 #include "fleet/edge_policy.h"
-#include "fleet/ended.h"
 #include "fleet/former_policy.h"
 #include "fleet/obedience.h"
+#include "gateway/edge/device_ended.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/stale_redaction.h"
 #include "gateway/gateway_internal.h"
@@ -27,7 +27,6 @@
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
-#include "meta/tables/devices/meta_kept.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/documents/bucket_policy.h"
@@ -385,89 +384,6 @@ int device_policy_check_members(struct request *r, const char *group,
     return check_agents(&w, NULL, group, err);
 }
 
-/* ---- what a change ends ---- */
-
-/* Returns all that a device with these @settings follows, as one object. */
-static char *rules_in_force(const char *settings)
-{
-    struct json_tree *tree = json_tree_of(settings);
-    const struct json_node *root = json_tree_root(tree);
-    char *all =
-        former_policy_in_force(json_text_or(root, "policy.document", ""));
-    struct json_tree *document = json_tree_of(all);
-    const struct json_node *policy = json_tree_root(document);
-    struct buf out = {0};
-    struct json_writer w = json_write_start(&out);
-
-    for (const struct json_node *m = policy != NULL ? policy->first : NULL;
-         m != NULL; m = m->next) {
-        device_copy_member(&w, m);
-    }
-    if (json_is_true(root, "policy.inherited")) {
-        json_write_text(&w, "the policy of group",
-                        json_text_or(root, "group", ""));
-    }
-    json_write_finish(&w);
-    json_tree_free(document);
-    free(all);
-    json_tree_free(tree);
-    return (char *)out.data;
-}
-
-/* Until its first policy here, a device goes on keeping by the rules of its
- * last enrolment. Only its holdings tell of them. */
-static void note_former_keep(const struct round *w, const struct meta_device *d,
-                             const char *after)
-{
-    struct meta_kept kept;
-    struct json_tree *holdings;
-    struct buf before = {0};
-    struct json_writer out = json_write_start(&before);
-
-    (void)meta_kept_local(w->r->store->meta, d->number, &kept, NULL);
-    holdings = json_tree_of(kept.holdings);
-    json_write_array(&out, "keep");
-    JSON_EACH (rule, json_tree_root(holdings), "rules") {
-        if (!json_is_true(rule, "ended")) {
-            json_write_object(&out, NULL);
-            json_write_text(&out, "prefix", json_text_or(rule, "prefix", ""));
-            json_write_end(&out);
-        }
-    }
-    json_write_finish(&out);
-    ended_compare(w->change.ended, d->name, (const char *)before.data, after);
-    buf_free(&before);
-    json_tree_free(holdings);
-    meta_kept_free(&kept);
-}
-
-static bool has_policy(const char *settings)
-{
-    struct json_tree *tree = json_tree_of(settings);
-    bool has = json_at(json_tree_root(tree), "policy") != NULL;
-
-    json_tree_free(tree);
-    return has;
-}
-
-/* Call it once @settings have replaced those of @d. */
-static void note_ended(const struct round *w, const struct meta_device *d,
-                       const struct buf *settings)
-{
-    if (w->change.ended != NULL) {
-        char *before = rules_in_force(d->settings);
-        char *after = rules_in_force((const char *)settings->data);
-
-        ended_compare(w->change.ended, d->name, before, after);
-        if (!has_policy(d->settings) &&
-            has_policy((const char *)settings->data)) {
-            note_former_keep(w, d, after);
-        }
-        free(before);
-        free(after);
-    }
-}
-
 /* ---- versions ---- */
 
 static uint64_t era_of(const struct request *r)
@@ -650,7 +566,7 @@ static int try_change(struct request *r, const struct meta_device *d,
         rc = request_propose_wait(r, NULL, err);
     }
     if (rc == 0) {
-        note_ended(&w, d, &settings);
+        device_ended_note(w.change.ended, w.r->store->meta, d, &settings);
     }
     buf_free(&settings);
     buf_clear(&r->command);
@@ -834,7 +750,8 @@ static int change_page(struct round *w, const struct filter *f,
     propose_all(w->r->store->meta, items, count);
     for (size_t i = 0; i < count; i++) {
         if (items[i].command.len > 0 && items[i].proposal.status == 0) {
-            note_ended(w, &list[i], &items[i].settings);
+            device_ended_note(w->change.ended, w->r->store->meta, &list[i],
+                              &items[i].settings);
         }
         if (rc == 0 && items[i].command.len > 0) {
             rc = settle(w, list[i].name, &items[i], changed, misfit, err);
