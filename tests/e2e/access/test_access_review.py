@@ -77,8 +77,8 @@ def test_who_includes_people(store):
     narrow = iam_of(store).create_policy(PolicyName="consoleAdmin", PolicyDocument=document(
         statement("Allow", "godwit:Status")))["Policy"]
     assert ("corp:policy=*", "delete") in who(store, "s3://data")
-    iam_of(store).delete_policy(PolicyArn=narrow["Arn"])
     store.cli("provider", "rm", "corp")
+    iam_of(store).delete_policy(PolicyArn=narrow["Arn"])
     issuer.stop()
 
 

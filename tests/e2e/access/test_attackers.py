@@ -146,7 +146,7 @@ def test_nothing_on_a_server_opens_a_sealed_object(store, tmp_path):
     url = f"s3://bkt/{NAME}/sealed"
     secret = re.search(rb"AGE-SECRET-KEY-\w+", store.identity.read_bytes())[0]
     assert MARKS["sealed"] in cli(store, "cat", "--identity", str(store.identity), url).stdout
-    as_root = cli(store, "cat", url)
+    as_root = cli(store, "cat", "--raw", url)
     assert as_root.returncode == 0 and MARKS["sealed"] not in as_root.stdout
     assert run_godwit("identity", "create", "--output", str(tmp_path / "other")).returncode == 0
     refused = cli(store, "cat", "--identity", str(tmp_path / "other"), url)

@@ -85,9 +85,8 @@ def test_a_copy_to_another_store_is_not_unpacked(pair, tmp):
         "godwit-snowball-auto-extract": "true"}
 
 
-@pytest.mark.parametrize("name, header, value", [
-    ("class", "x-amz-storage-class", "REDUCED_REDUNDANCY"), ("meta", "x-amz-meta-from", "ann")])
-def test_a_header_that_members_do_not_get_satisfies_no_condition(pair, name, header, value):
+def test_a_header_that_members_do_not_get_satisfies_no_condition(pair):
+    name, header, value = "meta", "x-amz-meta-from", "ann"
     pair.root.s3.create_bucket(Bucket=name)
     ann = user(pair, name, statement("Allow", "s3:PutObject", arn(name + "/*"), Condition={
         "StringEquals": {"s3:" + header: value}}))

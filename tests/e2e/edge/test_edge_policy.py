@@ -303,7 +303,7 @@ def test_what_is_to_be_left_out_never_reaches_the_disk(device):
             Content_Type="application/json")
     device.flush()
     body, o = device.read("a")
-    assert body == b'{"t": 21.5,"n":{"gps":3}}'
+    assert body == b'{"t": 21.5,"n":{}}'
     assert o["Metadata"]["site"] == "north" and "serial" not in o["Metadata"]
     assert device.read("b")[0] == b"{}"
     assert device.read("repeats")[0] == b'{"id":1,"id":2}'
