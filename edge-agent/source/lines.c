@@ -39,7 +39,7 @@ struct lines {
     struct account_held left;
     uint64_t first_ms;               /* when the oldest line came */
     uint64_t earliest_ms, latest_ms; /* of the lines' members "time" */
-    bool blocked;    /* the spool refused them; the timer tries again */
+    bool blocked;     /* the spool refused them; the timer tries again */
     uint64_t nesting; /* unless the source keeps it; see redact() */
     struct intake_arrival arrival;
     struct loop_timer timer;

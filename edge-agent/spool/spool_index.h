@@ -30,7 +30,7 @@ struct index_entry {
     uint32_t stored_size;
     uint16_t slot; /* number of its segment */
     unsigned kind : 2;
-    bool unsure : 1; /* it is stranded by spool_overtaken.c */
+    bool unsure : 1;   /* it is stranded by spool_overtaken.c */
     bool outdated : 1; /* a note keeps it unsure */
     uint8_t class_id;
     uint8_t lane;

@@ -78,7 +78,7 @@ struct spool_doubt {
 /* What has left since the last spool_save, so that a start may hold it again.
  */
 struct spool_unsaved {
-    uint8_t hashes[SPOOL_LEFT_BYTES]; /* a bit for each */
+    uint8_t hashes[SPOOL_LEFT_BYTES];   /* a bit for each */
     uint8_t followed[SPOOL_LEFT_BYTES]; /* those that a newer object has, too */
     uint64_t given_up; /* the lowest id that was not delivered, or 0 */
 };

@@ -60,8 +60,8 @@ struct large {
     bool flying;
     bool advanced; /* a part has arrived since it began or went on */
     bool fresh;    /* its end is told for the first time */
-    bool must_wait; /* sync_note_sending has set its object aside */
-    bool was_lost;  /* an earlier upload of its object */
+    bool must_wait;   /* sync_note_sending has set its object aside */
+    bool was_lost;    /* an earlier upload of its object */
     unsigned strikes; /* refusals of its step, in a row */
     struct intake_envelope *envelope;
     bool more; /* of the envelope */

@@ -97,5 +97,6 @@ int main(void)
             a_listing_skips_no_object_that_reaches_into_the_period),
     };
 
-    return cmocka_run_group_tests_name("readings_search", tests, nullptr, nullptr);
+    return cmocka_run_group_tests_name("readings_search", tests, nullptr,
+                                       nullptr);
 }

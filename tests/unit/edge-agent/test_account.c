@@ -175,7 +175,8 @@ static void waiting_files_follow_their_volume(void **state)
 
 static void a_card_below_the_folder_takes_only_its_own_files(void **state)
 {
-    const struct account_mount mounts[] = {{1, 1, 5, 0}, {2, 2, 0, 0}, {3, 3, 7, 0}};
+    const struct account_mount mounts[] = {
+        {1, 1, 5, 0}, {2, 2, 0, 0}, {3, 3, 7, 0}};
 
     (void)state;
     start(SOURCE_WATCH);
