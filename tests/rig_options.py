@@ -27,8 +27,10 @@ ALLOWED = {
 ON_REQUEST = {
     "tests/model/subjects/drives.py:accept_drive_at_new_path": "accept-new-drives",
     "tests/model/subjects/stalls.py:stall_log_reader": "log-level",
+    "tests/rig/edge/edge_agent.py:answer_about_files": "watch-leave",
     "tests/rig/edge/edge_at_store.py:offline": "hours",
     "tests/rig/remotes/site_copies.py:restored": "accept-new-drives",
+    "tests/rig/server.py:LISTS": "trusted-proxy",
     "tests/rig/server.py:partitions_of_this_run": "partitions",
     "tests/rig/setups/stores.py:SetUp": "admin-listen trusted-proxy",
     "tests/rig/setups/stores.py:Proxy": "admin-listen trusted-proxy region",

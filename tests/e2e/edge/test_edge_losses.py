@@ -13,7 +13,7 @@ import zlib
 import pytest
 
 from rig.edge import edge_agent, edge_at_store
-from rig.edge.accounts import append, fill_spool, finding, flush, lines_of, record, restart_without_privileges
+from rig.edge.accounts import append, fill_spool, flush, lines_of, record, restart_without_privileges
 from rig.util import distant_hours, eventually, next_tick, run
 
 store = edge_at_store.store

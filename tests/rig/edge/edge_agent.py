@@ -38,6 +38,16 @@ class Unix(http.client.HTTPConnection):
             super().send(data[start:start + self.blocksize])
 
 
+def answer_about_files(arguments):
+    """A test that fills a watched folder before the start wants it emptied, unless it says otherwise."""
+    words = list(map(str, arguments))
+    if any(word.partition("=")[0] in ("--watch-leave", "--no-watch-leave") for word in words):
+        return []
+    folders = [value.rpartition("=")[2] for option, value in zip(words, words[1:]) if option == "--watch"]
+    folders += [word.rpartition("=")[2] for word in words if word.startswith("--watch=")]
+    return [] if all(os.path.isdir(folder) and not os.listdir(folder) for folder in folders) else ["--no-watch-leave"]
+
+
 class Agent:
     """One agent over a folder of its own."""
 
@@ -68,9 +78,8 @@ class Agent:
     def start(self, wait=True):
         self.log = open(os.path.join(self.folder, "log"), "a+b")
         arguments = self.arguments()
-        options = {str(word).partition("=")[0] for word in arguments}
-        if self.states_watch_mode and "--watch" in options and not options & {"--watch-leave", "--no-watch-leave"}:
-            arguments = [*arguments, "--no-watch-leave"]
+        if self.states_watch_mode:
+            arguments = [*arguments, *answer_about_files(arguments)]
         self.process = subprocess.Popen(arguments, stderr=self.log)
         if wait:
             eventually(self.is_ready, timeout=60, every=0.01, what="the agent's start")
