@@ -365,12 +365,12 @@ static void check_resource(const struct statement *s, const char *arn,
                            bool protects)
 {
     static const char s3[] = "arn:aws:s3:::";
+    size_t end = strlen(arn);
     const char *at = text_starts(arn, s3) ? arn + strlen(s3) : nullptr;
     const size_t len = at != nullptr ? strcspn(at, "/*?$") : 0;
     struct remark m = {.kind = grave_if(protects, LINT_GRAVE_NAME),
                        .what = "resource",
                        .name = arn};
-    size_t end = strlen(arn);
     char *meant = nullptr, *bucket = nullptr;
 
     while (end > 0 && isspace((uint8_t)arn[end - 1])) {

@@ -448,8 +448,10 @@ static int complete_check(struct reader *r, const char *name, const char *text,
     if (!is_checksum(name, &kind)) {
         return 0;
     }
-    rc = *check != NULL ? bad(r, "a Part has two checksums")
-                        : take_word(r, text, &word);
+    if (*check != nullptr) {
+        return bad(r, "a Part has two checksums");
+    }
+    rc = take_word(r, text, &word);
     if (rc == 0 && word[0] != '\0') {
         *check = mem_printf("%s:%s", s3_checksum_header(kind), word);
     }

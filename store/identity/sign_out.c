@@ -1,5 +1,6 @@
 #include "store/identity/sign_out.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -141,13 +142,12 @@ int sign_out_check_token(const struct store *store, const struct record_row *p,
     }
     /* The wait follows from the token's date, because some providers date their
      * tokens back. */
-    return err_set(
-        err, ERR_NOT_FOUND,
-        REFUSAL
-        "; sign in again with a token that is at least %llu s newer "
-        "than this one",
-        (unsigned long long)((last_ms + WEB_TOKEN_SKEW_MS - issued_ms) / 1000 +
-                             1));
+    return err_set(err, ERR_NOT_FOUND,
+                   REFUSAL
+                   "; sign in again with a token that is at least %" PRIu64
+                   " s newer "
+                   "than this one",
+                   (last_ms + WEB_TOKEN_SKEW_MS - issued_ms) / 1000 + 1);
 }
 
 /* ---- the person of a session ---- */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
@@ -71,6 +72,7 @@ void author_put(struct buf *out, const struct access_user *user,
 {
     enum kind kind = kind_of(user, session);
 
+    CHECK(user != nullptr || (kind != KEY && kind != DEVICE));
     put_u8(out, (uint8_t)kind);
     put_text(out, user == NULL ? "" : user->root ? "root" : user->name);
     put_text(out, user == NULL || user->root ? "" : user->id);
@@ -249,6 +251,7 @@ int author_load(struct store *store, struct command_bytes stored,
             s.name);
     }
     if (rc == 0 && s.kind == KEY) {
+        CHECK(out->user != nullptr); /* Only the anonymous author has none. */
         out->expires_ms = out->user->key_expires_ms;
     }
     free(s.name);
