@@ -352,6 +352,11 @@ def tier_device_data(w):
     w.store.send("DELETE", BUCKET, {"lifecycle": ""})
 
 
+def shown_policy(w):
+    """What the group redacts stands in a line of its own, beside a device's own policy."""
+    return home(w).ask("edge policy dev show").out.replace("also redacts", '"redact"')
+
+
 @step("edge policy", changes=["device {name}"], weight=1, target=("group", *TARGETS), name=tuple(POLICIES))
 def set_device_policy(w, target, name):
     """The operator keeps a file for each target, and adds one setting to it."""
@@ -363,7 +368,7 @@ def set_device_policy(w, target, name):
 @step("edge policy", changes=["device {name}"], weight=1, target=tuple(TARGETS), name=tuple(POLICIES))
 def merge_device_policy(w, target, name):
     home(w).order(f"edge policy {TARGETS[target]} --merge {w.shell.write('patch.json', {name: POLICIES[name]})}")
-    shown = home(w).ask("edge policy dev show").out
+    shown = shown_policy(w)
     if lost := [kept for kept in w.devices.in_force if f'"{kept}"' not in shown]:
         raise Fault(Rule.APART, "a merged setting ends another", lost)
 
@@ -381,7 +386,7 @@ def take_device_out_of_group(w):
 @settings
 def policy_in_force(w):
     """Only what a policy turns on is watched, because a file may bring earlier settings back."""
-    text = home(w).ask("edge policy dev show").out
+    text = shown_policy(w)
     before, w.devices.in_force = w.devices.in_force, {name for name in POLICIES if f'"{name}"' in text}
     just_ended, w.devices.ended = w.devices.ended, before - w.devices.in_force
     return {f"device {name}": name in w.devices.in_force for name in (before | w.devices.in_force) - just_ended}

@@ -7,7 +7,7 @@ from model.fleet import PLACE, holders, home, names_in
 from model.ledger import Fate
 from model.rules import Fault, Rule, Scope, at_end, begin, need, step
 from model.subjects.backups import accept_restore, restore_members
-from model.subjects.devices import enrol, flush, may_be_full, measure, set_device_policy, stop_agent
+from model.subjects.devices import enrol, flush, may_be_full, measure, set_device_policy, shown_policy, stop_agent
 from model.world import start_together
 
 SCOPE = Scope(requires="devices")
@@ -35,7 +35,7 @@ def enrol_with_gathering(w, prefix):
     if w.devices.runs:
         stop_agent(w, "TERM")
     enrol(w, f"--group fleet --gather {prefix}")
-    shown = home(w).ask("edge policy dev show").out
+    shown = shown_policy(w)
     if lost := [kept for kept in (prefix, *w.devices.in_force) if f'"{kept}"' not in shown]:
         raise Fault(Rule.APART, "a policy lacks a setting after enrolment with --gather", lost)
 
