@@ -305,13 +305,17 @@ static bool equals(const struct json_node *value, const char *wanted)
            memcmp(value->raw, wanted, value->raw_len) == 0;
 }
 
+bool reading_where_names_column(const char *condition)
+{
+    return text_starts(condition, "device=") || text_starts(condition, "key=");
+}
+
 static bool holds(const struct reading *r, const char *condition)
 {
     size_t len = strcspn(condition, "=");
     const char *wanted = condition + len + 1;
     const char *fixed = is_named("key", condition, len) ? r->key : r->device;
-    bool names_column =
-        is_named("key", condition, len) || is_named("device", condition, len);
+    bool names_column = reading_where_names_column(condition);
 
     if (names_column && fixed != NULL && strcmp(fixed, wanted) == 0) {
         return true;

@@ -68,6 +68,9 @@ bool reading_integer(const char *text, int64_t *out);
 
 /* Returns ERR_BAD_INPUT unless every condition has the form NAME=VALUE. */
 int reading_check_where(const struct config_list *where, struct err *err);
+/* Returns true if @condition tests a fixed column, and so holds if either that
+ * or a member of its name has the value. */
+bool reading_where_names_column(const char *condition);
 /* Returns true if all the conditions hold, or may hold for what is left out. */
 bool reading_matches(const struct reading *r, const struct config_list *where);
 

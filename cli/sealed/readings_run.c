@@ -23,7 +23,7 @@
 #include "crypto/seal/seal_key.h"
 
 /* Raise it when the same objects give other rows, so that files are rebuilt. */
-#define ROWS_VERSION 2
+#define ROWS_VERSION 1
 #define PRINT_BYTES ((size_t)64 << 10) /* collected for one write */
 #define SKIPS_NAMED 10
 /* Columns are final once the survey has seen so many readings, or so many hours
@@ -114,15 +114,16 @@ static void put_cuts(const struct readings_source *s,
         cuts_end |= hour->objects[i].reach.until_ms > s->period.until_ms;
     }
     if (cuts_start) {
-        json_write_u64(w, "since", s->period.since_ms);
+        json_write_u64(w, "from", s->period.since_ms);
     }
     if (cuts_end) {
-        json_write_u64(w, "until", s->period.until_ms);
+        json_write_u64(w, "to", s->period.until_ms);
     }
 }
 
 /* The mark of a file that omits objects also depends on the keys, so
- * that a new key gets its chance. */
+ * that a new key gets its chance. What is not used is left out of the mark, so
+ * that stored files stay current. */
 static void make_mark(const struct readings_job *job,
                       const struct readings_hour *hour, bool sealed,
                       const struct omitted *omitted,
@@ -138,15 +139,28 @@ static void make_mark(const struct readings_job *job,
     json_write_bool(&w, "sealed", sealed);
     readings_table_write(&job->table, &w);
     put_cuts(&job->source, hour, &w);
-    json_write_text(&w, "shape", job->folder->shape);
+    if (job->folder->shape[0] != '\0') {
+        json_write_text(&w, "shape", job->folder->shape);
+    }
+    /* This and the two below tell the mark from those of files that lack rows
+     * or values. */
+    if (job->shape.senml) {
+        json_write_bool(&w, "all_fields", true);
+    }
     if (job->shape.time != NULL) {
         tzset();
         json_write_textf(&w, "time", "%s %s %ld", job->shape.time, tzname[1],
                          timezone);
+        if (strchr(job->shape.time, '.') != NULL) {
+            json_write_bool(&w, "dotted", true);
+        }
     }
     json_write_array(&w, "where");
     for (size_t i = 0; i < job->where.count; i++) {
         json_write_text(&w, NULL, job->where.items[i]);
+        if (reading_where_names_column(job->where.items[i])) {
+            json_write_text(&w, NULL, "or member");
+        }
     }
     json_write_finish(&w);
     for (size_t i = 0; omitted->objects > 0 && i < job->identities.count; i++) {
@@ -162,8 +176,13 @@ static void make_mark(const struct readings_job *job,
         digest_piece(&d, &b);
     }
     text_hex(sum, digest_final(&d, sum), mark);
-    buf_printf(&b, "%s skipped %" PRIu64 " %" PRIu64 " %" PRIu64, mark,
-               omitted->objects, omitted->readings, omitted->singles);
+    buf_printf(&b, "%s skipped %" PRIu64, mark, omitted->objects);
+    if (omitted->readings > 0 || omitted->singles > 0) {
+        buf_printf(&b, " %" PRIu64, omitted->readings);
+    }
+    if (omitted->singles > 0) {
+        buf_printf(&b, " %" PRIu64, omitted->singles);
+    }
     snprintf(mark, PARQUET_MARK_SIZE, "%s", (const char *)b.data);
     buf_free(&b);
 }
@@ -180,7 +199,7 @@ static bool is_current(const struct readings_job *job,
     if (job->folder == NULL ||
         !readings_folder_mark(job->folder, hour->start_ms, has) ||
         sscanf(has, "%*s skipped %19" SCNu64 " %19" SCNu64 " %19" SCNu64,
-               &omitted->objects, &omitted->readings, &omitted->singles) != 3 ||
+               &omitted->objects, &omitted->readings, &omitted->singles) < 1 ||
         ((omitted->objects > omitted->singles || omitted->readings > 0) &&
          !job->skip_unreadable)) {
         return false;

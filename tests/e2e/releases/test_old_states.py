@@ -6,7 +6,6 @@ import contextlib
 import shutil
 
 from rig.access.people import Caller, root_of
-from rig.edge import readers
 from rig.events.receiver import Receiver
 from rig.releases import states
 from rig.remotes.linked import keys_of
@@ -146,9 +145,12 @@ def test_replicas_are_found_again_at_stores_that_were_judged_by_their_names(tmp_
             assert [row["Key"] for row in listed["Versions"]] == ["kept"]
 
 
-def test_a_table_of_readings_keeps_its_rows(tmp_path):
+def test_a_table_of_readings_is_up_to_date(tmp_path):
+    def files():
+        return {path: (path.stat().st_ino, path.read_bytes()) for path in (tmp_path / "table").iterdir()}
+
     with states.unpacked("readings-0.3.0", tmp_path) as s:
-        before = readers.arrow_rows(tmp_path / "table")
+        before = files()
         s.here.start()
         s.cli("readings s3://sensors --output table")
-        assert readers.arrow_rows(tmp_path / "table") == before != []
+        assert files() == before and len(before) == 2
