@@ -506,9 +506,9 @@ def test_a_bounded_spool_stays_within_its_bound(make_agent):
     body = util.blob(50000)
     for i in range(200):
         a.put(f"bucket/{i:03}", body)
-    files = [os.path.getsize(os.path.join(a.data, "spool", f))
-             for f in os.listdir(os.path.join(a.data, "spool"))]
-    assert sum(files) <= 4 * MIB + 8192
+    sizes = {entry.name: entry.stat().st_size for entry in os.scandir(os.path.join(a.data, "spool"))}
+    assert sizes.pop("cursor") <= 8192 + 65536, "its two slots, and one piece of its list"
+    assert sum(sizes.values()) <= 4 * MIB, sizes
     s = a.status()
     assert s["objects"] + s["shed_objects"] == 200 and s["objects"] > 40
     assert "bucket/199" not in a.text()
