@@ -3,7 +3,7 @@ import collections
 import datetime
 import glob
 
-from model.fleet import PLACE, holders, home, names_in
+from model.fleet import PLACE, holders, names_in
 from model.ledger import Fate
 from model.rules import Fault, Rule, Scope, at_end, begin, need, step
 from model.subjects.backups import accept_restore, restore_members

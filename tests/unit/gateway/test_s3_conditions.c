@@ -43,7 +43,7 @@ static void if_match_needs_the_etag_in_its_list(void **state)
         "\"abcd\"", "abcd", "*", "\"x\", \"abcd\"", "x,abcd", " \"abcd\" ",
     };
     static const char *const bad[] = {
-        "\"abc\"", "\"abcde\"", "abc", "\"\"", "", "ABCD", "W/\"abcd\"",
+        "\"abc\"", "\"abcde\"", "abc", "\"\"", "ABCD", "W/\"abcd\"",
     };
 
     (void)state;
@@ -53,6 +53,8 @@ static void if_match_needs_the_etag_in_its_list(void **state)
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         assert_int_equal(get(bad[i], NULL, NULL, NULL), S3_CONDITION_FAILED);
     }
+    /* SDKs send an empty one with reads that have no condition. */
+    assert_int_equal(get("", NULL, NULL, NULL), S3_CONDITION_PROCEED);
 }
 
 static void if_range_needs_the_very_object(void **state)

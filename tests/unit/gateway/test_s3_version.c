@@ -192,29 +192,19 @@ static bool has_header(const struct request *r, const char *name,
     return value == NULL;
 }
 
-static void an_object_tells_of_its_tags_and_locks(void **state)
+/* Locks are shown by the caller's rights, so tests with a store cover them. */
+static void an_object_tells_of_its_tags_and_version(void **state)
 {
     struct request *r = ask(NULL);
-    struct meta_object o = {.tags = (uint8_t *)"a=1&b=2",
-                            .tags_len = 7,
-                            .lock = META_LOCK_COMPLIANCE,
-                            .retain_ms = 1798761600000,
-                            .hold_said = true};
-    struct access_user signer = {0};
+    struct meta_object o = {.tags = (uint8_t *)"a=1&b=2", .tags_len = 7};
 
     (void)state;
-    r->user = &signer; /* an anonymous caller needs a right to see locks */
     s3_more_reply(r, &o);
     assert_true(has_header(r, "x-amz-tagging-count", "2"));
-    assert_true(has_header(r, MODE, "COMPLIANCE"));
-    assert_true(has_header(r, UNTIL, "2027-01-01T00:00:00.000Z"));
-    assert_true(has_header(r, HOLD, "OFF"));
     buf_clear(&r->reply_headers);
-    o = (struct meta_object){.hold = true, .hold_said = true};
-    s3_more_reply(r, &o);
+    s3_more_reply(r, &(struct meta_object){});
     assert_true(has_header(r, "x-amz-tagging-count", NULL));
     assert_true(has_header(r, MODE, NULL));
-    assert_true(has_header(r, HOLD, "ON"));
     buf_clear(&r->reply_headers);
     s3_version_reply_made(r, META_VERSION_NULL); /* a suspended bucket */
     assert_true(has_header(r, "x-amz-version-id", NULL));
@@ -250,7 +240,7 @@ int main(void)
         cmocka_unit_test(headers_that_are_wrong_are_refused),
         cmocka_unit_test(what_is_said_is_in_the_command),
         cmocka_unit_test(nothing_said_leaves_the_command_as_it_is),
-        cmocka_unit_test(an_object_tells_of_its_tags_and_locks),
+        cmocka_unit_test(an_object_tells_of_its_tags_and_version),
         cmocka_unit_test(bypass_is_true_or_false),
     };
 
