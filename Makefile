@@ -347,7 +347,7 @@ soak-brokers: deps all events ## events to the real Kafka and RabbitMQ, which ar
 
 # The program under another name and format (meta/format.h). "next" reads one format more, for the
 # test of an upgrade, and "older" is too old to run beside this one.
-POSE_next := -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=15
+POSE_next := -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=16
 POSE_older := -DGODWIT_VERSION='"0.7.0"' -DGODWIT_FORMAT=13
 $(B)/tests/format-next.o $(B)/tests/format-older.o: $(B)/tests/format-%.o: meta/format.c Makefile
 	@mkdir -p $(@D)

@@ -8,7 +8,7 @@
 
 /* The tests build programs of other formats out of this one (Makefile). */
 #ifndef GODWIT_FORMAT
-#define GODWIT_FORMAT 14
+#define GODWIT_FORMAT 15
 #endif
 
 uint32_t format_own(void)

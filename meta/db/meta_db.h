@@ -24,7 +24,7 @@ struct err;
 /* The page size of a new database; an older one keeps 8192 until it is copied.
  * A body of 4 KiB fills one overflow page and a little of another. */
 #define META_DB_PAGE 4096
-#define DB_FORMAT 17
+#define DB_FORMAT 18
 /* The oldest format whose programs can use a database of DB_FORMAT, and
  * user_version holds it in the 16 bits above the format's 16 bits. It must not
  * exceed the previous release's format, because servers copy databases to each

@@ -677,7 +677,8 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&erasure_work, &erased_keys, &remote_marks, &undone},
     {&revocations, &rule_locks, &ledger},
     {&lock_setters, &fetches},
-    {&proofs, &walks, &erased_copies, &migrations, &left_folders}};
+    {&proofs, &walks, &erased_copies, &migrations, &left_folders},
+    {nullptr}};
 
 const char *meta_sql_step(int format, int n)
 {

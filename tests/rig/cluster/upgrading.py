@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from rig.cluster.history import Load
     from rig.s3.s3http import Reply
 
-PRESENT_FORMAT = 14  # the program format of build/godwit (meta/format.c)
+PRESENT_FORMAT = 15  # the program format of build/godwit (meta/format.c)
 # Seconds between two turns of a client. An upgrade is mostly waiting, and clients that never
 # pause would take a core for all of it.
 PAUSE = 0.05

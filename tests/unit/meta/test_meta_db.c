@@ -236,7 +236,7 @@ static void a_step_that_fails_leaves_the_database_as_it_was(void **state)
     /* In the way of the last table of the step: those before it are made. */
     raw(&c, "CREATE TABLE token (x)");
     assert_int_not_equal(meta_db_open(&c.db, c.path, META_DB_WRITER, &err), 0);
-    assert_non_null(strstr(err.text, "from format 1 to 17"));
+    assert_non_null(strstr(err.text, "from format 1 to 18"));
     assert_non_null(strstr(err.text, "token"));
     assert_int_equal(raw_number(&c, "PRAGMA user_version"), 1);
     assert_int_equal(
