@@ -194,6 +194,8 @@ struct spool_object intake_put_object(const struct intake_put *p);
 [[nodiscard]] int intake_redact_line(struct intake *in, const char *name,
                                      const struct redact_line *line,
                                      struct buf *out, struct err *err);
+/* Returns true if the rules refuse a line that is a piece of a value. */
+[[nodiscard]] bool intake_refuses_pieces(const struct intake *in);
 
 /* The key is to go, here and where it was delivered. */
 int intake_delete(struct intake *in, const char *key, size_t key_len,

@@ -123,3 +123,8 @@ int intake_redact_line(struct intake *in, const char *name,
     note(in, name, strlen(name), unchecked);
     return code;
 }
+
+bool intake_refuses_pieces(const struct intake *in)
+{
+    return redacted_names(in) != nullptr && in->rules.unreadable != REDACT_COPY;
+}

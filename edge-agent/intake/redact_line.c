@@ -76,8 +76,7 @@ static bool opens_value(const struct redact_line *line,
     return at == line->len || has_at(line, at, ",") || has_at(line, at, "}");
 }
 
-/* A logger closes its own brackets, except those that begin a colour. */
-static ptrdiff_t count_opened(const struct redact_line *line)
+ptrdiff_t redact_line_count_opened(const struct redact_line *line)
 {
     ptrdiff_t opened = 0;
 
@@ -107,7 +106,7 @@ static bool continues_value(const struct redact_line *line)
         open->brackets = 0;
         return false;
     }
-    open->brackets += count_opened(line);
+    open->brackets += redact_line_count_opened(line);
     open->lines++;
     return true;
 }
@@ -136,8 +135,8 @@ static void note_open_value(const struct redact_line *line,
     if (opens_value(line, names)) {
         *line->open = (struct redact_open_value){.brackets = 1};
     } else if (line->len >= REDACT_PIECE_BYTES_MIN) {
-        *line->open = (struct redact_open_value){.brackets = count_opened(line),
-                                                 .is_cut = true};
+        *line->open = (struct redact_open_value){
+            .brackets = redact_line_count_opened(line), .is_cut = true};
     }
 }
 

@@ -38,6 +38,11 @@ struct redact_line {
     struct redact_open_value *open; /* of its log; may be NULL */
 };
 
+/* Returns how many more brackets the line opens than it closes. A logger closes
+ * its own, except those that begin a colour, which do not count. */
+[[nodiscard]] ptrdiff_t redact_line_count_opened(
+    const struct redact_line *line);
+
 /* Appends the redacted line to @out. If the rules let it pass although it could
  * not be parsed, *@unchecked becomes the reason. Returns ERR_BAD_INPUT if they
  * refuse it. No message quotes the line. */

@@ -3,6 +3,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "edge-agent/source/line_run.h"
+
 #define DEPTH 0x3f
 #define FLAT 0x40
 #define AWAITS 0x80
@@ -109,56 +111,6 @@ static enum line_part follow(uint8_t *state, const char *p, size_t len)
                : LINE_WHOLE;
 }
 
-/* Returns the length of the string, number or literal that begins @p, or 0. */
-static size_t measure_scalar(const char *p, size_t len)
-{
-    static const char *const words[] = {"true", "false", "null", "NaN"};
-    size_t n = 1;
-
-    if (*p == '"') {
-        while (n < len && p[n] != '"') {
-            n += 1 + (p[n] == '\\');
-        }
-        return n < len ? n + 1 : 0;
-    }
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (len >= strlen(words[i]) &&
-            memcmp(p, words[i], strlen(words[i])) == 0) {
-            return strlen(words[i]);
-        }
-    }
-    while (n < len && is_one_of(p[n], "+-.0123456789Ee")) {
-        n++;
-    }
-    return is_one_of(*p, "-0123456789") && is_one_of(p[n - 1], "0123456789")
-               ? n
-               : 0;
-}
-
-/* Returns true if the line has only JSON's tokens, and ends with a comma or
- * closes a bracket that it has not opened. */
-static bool is_fragment(const char *p, size_t len)
-{
-    ptrdiff_t depth = 0;
-    char last = ',';
-
-    for (size_t i = 0, n; i < len; i += n) {
-        n = 1;
-        if (is_one_of(p[i], " \t\r")) {
-            continue;
-        }
-        if (p[i] == ':' ? last != '"' : !is_one_of(p[i], "{}[],")) {
-            n = is_one_of(last, "{[,:") ? measure_scalar(p + i, len - i) : 0;
-        }
-        if (n == 0) {
-            return false;
-        }
-        depth += is_one_of(p[i], "{[") - is_one_of(p[i], "}]");
-        last = p[i];
-    }
-    return depth < 0 || last == ',';
-}
-
 enum line_part line_nesting_step(uint8_t *state, const char *p, size_t len)
 {
     const struct shape s = scan(0, p, len);
@@ -170,7 +122,7 @@ enum line_part line_nesting_step(uint8_t *state, const char *p, size_t len)
     }
     /* The line that began its value is missing, and may have had any name. */
     const bool is_stray = (*state & DEPTH) == 0 && is_indented && !is_in_list &&
-                          s.first != '\0' && is_fragment(p, len);
+                          line_run_is_fragment(p, len);
     const enum line_part part = follow(state, p, len);
 
     if (*state == 0 && is_stray && s.last == ',') {

@@ -20,10 +20,15 @@
 #include "edge-agent/intake/redact_line.h"
 #include "edge-agent/intake/unspooled.h"
 #include "edge-agent/source/line_nesting.h"
+#include "edge-agent/source/line_run.h"
 #include "fleet/edge_policy.h"
 #include "fleet/readings_name.h"
 
 #define WRAPPING_MAX 512 /* the time, and the names of members */
+
+#define STRAY                                                                 \
+    "a line cannot be redacted: it is a piece of a value whose beginning is " \
+    "missing"
 
 _Static_assert(3 * LINES_TEXT_MAX + WRAPPING_MAX <= INTAKE_SMALL,
                "any line fits into an object of one record");
@@ -41,6 +46,9 @@ struct lines {
     uint64_t earliest_ms, latest_ms; /* of the lines' members "time" */
     bool blocked;     /* the spool refused them; the timer tries again */
     uint64_t nesting; /* unless the source keeps it; see redact() */
+    struct line_run run;
+    struct buf run_starts; /* of its waiting lines in @text, each a size_t */
+    bool is_in_run;        /* the line that is being added */
     struct intake_arrival arrival;
     struct loop_timer timer;
     void (*on_store)(void *arg, uint64_t id);
@@ -181,6 +189,7 @@ static int store(struct lines *l, struct err *err)
 static void clear(struct lines *l)
 {
     buf_wipe(&l->text);
+    buf_free(&l->run_starts);
     intake_arrival_end(&l->arrival);
     l->count = 0;
     l->held = (struct account_held){0};
@@ -196,21 +205,34 @@ void lines_discard(struct lines *l)
 }
 
 /* The intake redacts the lines once more, with their wrapping and by the rules
- * of now. A line that it refuses must not hold up the others. */
+ * of now. A line that it refuses must not hold up the others. This also drops
+ * the lines of a stray run. */
 static void drop_refused(struct lines *l)
 {
     const char *p = (const char *)l->text.data, *end = p + l->text.len;
-    struct buf kept = {0}, redacted = {0};
+    const size_t *starts = (const void *)l->run_starts.data;
+    const size_t start_count = l->run_starts.len / sizeof *starts;
+    struct buf kept = {0}, redacted = {0}, kept_starts = {};
+    size_t next = 0;
 
     while (p < end) {
         const char *newline = memchr(p, '\n', (size_t)(end - p));
         struct err why;
 
         CHECK(newline != nullptr); /* add_record ends each line */
+        const bool is_in_run = next < start_count &&
+                               p == (const char *)l->text.data + starts[next];
         const struct redact_line line = {
             .text = p, .len = (size_t)(newline + 1 - p), .is_wrapped = true};
-        if (intake_redact_line(l->o.intake, l->folder, &line, &redacted,
-                               &why) == 0) {
+        const int code = is_in_run && l->run.is_stray
+                             ? err_set(&why, ERR_BAD_INPUT, STRAY)
+                             : intake_redact_line(l->o.intake, l->folder, &line,
+                                                  &redacted, &why);
+
+        next += is_in_run;
+        if (code == 0) {
+            buf_append(&kept_starts, &kept.len,
+                       is_in_run ? sizeof kept.len : 0);
             buf_append(&kept, p, line.len);
         } else {
             lines_reject(l, why.text);
@@ -221,6 +243,8 @@ static void drop_refused(struct lines *l)
     buf_wipe(&redacted);
     buf_wipe(&l->text);
     l->text = kept;
+    buf_free(&l->run_starts);
+    l->run_starts = kept_starts;
     l->held.fleeting = smaller_u64(l->held.fleeting, l->count);
     update_account(l);
 }
@@ -292,6 +316,10 @@ static void add_record(struct lines *l, const struct json_node *own,
     account_expose(l->account);
     l->held.fleeting += l->account->kind != SOURCE_TAIL;
     update_account(l);
+    if (l->is_in_run) {
+        buf_append(&l->run_starts, &l->text.len, sizeof l->text.len);
+        l->is_in_run = false;
+    }
     buf_char(&l->text, '{');
     if (own == nullptr) {
         buf_printf(&l->text, "\"time\":\"%s\"", text_iso8601(now, time));
@@ -320,6 +348,34 @@ void lines_reject(struct lines *l, const char *why)
                      why);
 }
 
+static void take_back_run(struct lines *l)
+{
+    const struct account_held held = l->held;
+
+    drop_refused(l);
+    if (l->count == 0) {
+        clear(l);
+        lines_set_place(l, held.offset, held.check);
+    }
+}
+
+/* Returns where the line stands in the run of line_run.h. */
+static enum line_role follow_run(struct lines *l, const struct line *line)
+{
+    if (line->is_aside || line->split || !intake_refuses_pieces(l->o.intake)) {
+        return LINE_APART;
+    }
+    const enum line_role role = line_run_step(&l->run, line->text, line->len);
+
+    if (role == LINE_BEGINS) {
+        buf_clear(&l->run_starts);
+    }
+    if (l->run.is_stray && l->run_starts.len > 0) {
+        take_back_run(l);
+    }
+    return role;
+}
+
 /* A nesting has the state of line_nesting.h in its low byte, and the packed
  * open value above that. It outlasts a restart, as the value's lines may. */
 static bool redact(struct lines *l, const struct line *line, struct buf *out)
@@ -328,6 +384,8 @@ static bool redact(struct lines *l, const struct line *line, struct buf *out)
     uint8_t state = line->is_aside ? 0 : (uint8_t)*nesting;
     struct redact_open_value open = redact_line_unpack(*nesting >> 8);
     enum line_part part = line_nesting_step(&state, line->text, line->len);
+    const enum line_role role = follow_run(l, line);
+    const bool is_in_run = role == LINE_BEGINS || role == LINE_JOINS;
     const struct redact_line what = {
         .text = line->text,
         .len = line->len,
@@ -341,6 +399,10 @@ static bool redact(struct lines *l, const struct line *line, struct buf *out)
         *nesting = redact_line_pack(open) << 8 | state;
         update_account(l);
     }
+    if (code == 0 && is_in_run && l->run.is_stray) {
+        code = err_set(&why, ERR_BAD_INPUT, STRAY);
+    }
+    l->is_in_run = code == 0 && is_in_run;
     if (code != 0) {
         lines_reject(l, why.text);
         return false;

@@ -104,6 +104,20 @@ def test_a_wrapped_value_stays_open_across_a_restart(make_device, tmp_path):
     assert [got.count(text) for text in (b"before", b"52.5170", b"13.4100", b"after")] == [2, 0, 0, 2]
 
 
+def test_a_value_whose_name_never_came_is_refused(make_device, tmp_path):
+    log, path = tmp_path / "app.log", str(tmp_path / "syslog")
+    d = make_device("--tail", f"f={log}", "--syslog", path, "--lines-wait=1h", seal="cluster")
+    give(d, POLICY)
+    texts = ["52.5170,", "13.4100", "]", "21.5", "ready", "    47.3770", "other text", "  ]", "22.5"]
+    log.write_text("".join(json.dumps({"log": text + "\n"}) + "\n" for text in texts if text != "other text"))
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+        for text in texts:
+            sender.sendto(b"<8>1 - box - - - - " + text.encode(), path)
+    got = b"".join(delivered(d).values())
+    assert [got.count(text) for text in (b"52.5170", b"13.4100", b"47.3770", b'"21.5', b"ready", b'"22.5')] == [0, 0, 0, 2, 2, 2]
+    assert d.status()["rejected_objects"] == 6 and "whose beginning is missing" in d.text()
+
+
 def test_the_members_that_the_agent_adds_are_not_redacted(make_device, tmp_path):
     log = tmp_path / "app.log"
     d = make_device("--tail", f"f={log}", seal="cluster")
