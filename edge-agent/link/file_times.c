@@ -5,12 +5,18 @@
 #include <unistd.h>
 
 #define WANT_BIRTH 0x800U  /* STATX_BTIME */
-#define WANT_MOUNT 0x5000U /* STATX_MNT_ID and STATX_MNT_ID_UNIQUE */
+#define WANT_UNIQUE_MOUNT 0x4000U                /* STATX_MNT_ID_UNIQUE */
+#define WANT_MOUNT (0x1000U | WANT_UNIQUE_MOUNT) /* or else STATX_MNT_ID */
+#define IS_MOUNT_ROOT 0x2000U                    /* STATX_ATTR_MOUNT_ROOT */
 
 /* The kernel's struct statx, which musl does not declare in all versions. */
 struct facts {
     uint32_t mask;
-    uint8_t before[76];
+    uint32_t block_bytes;
+    uint64_t attributes;
+    uint8_t owner_and_size[40];
+    uint64_t known_attributes;
+    uint8_t accessed[16];
     uint64_t birth_s;
     uint32_t birth_ns;
     uint8_t between[52];
@@ -52,12 +58,12 @@ uint64_t file_birth_ns(int dir, const char *last)
     return facts.birth_s * 1000000000 + facts.birth_ns;
 }
 
-static uint64_t mount_id(int dir, const char *path)
+static uint64_t mount_id(int dir, const char *path, unsigned wanted)
 {
     struct facts facts = {0};
 
-    if (syscall(SYS_statx, dir, path, AT_EMPTY_PATH, WANT_MOUNT, &facts) != 0 ||
-        (facts.mask & WANT_MOUNT) == 0) {
+    if (syscall(SYS_statx, dir, path, AT_EMPTY_PATH, wanted, &facts) != 0 ||
+        (facts.mask & wanted) == 0) {
         return 0;
     }
     return facts.mount_id;
@@ -65,10 +71,24 @@ static uint64_t mount_id(int dir, const char *path)
 
 uint64_t file_mount_id(const char *path)
 {
-    return mount_id(AT_FDCWD, path);
+    return mount_id(AT_FDCWD, path, WANT_MOUNT);
 }
 
 uint64_t file_mount_id_of(int fd)
 {
-    return mount_id(fd, "");
+    return mount_id(fd, "", WANT_MOUNT);
+}
+
+uint64_t file_unique_mount_id_of(int fd)
+{
+    return mount_id(fd, "", WANT_UNIQUE_MOUNT);
+}
+
+bool file_may_be_mount_root(int fd)
+{
+    struct facts facts = {};
+
+    return syscall(SYS_statx, fd, "", AT_EMPTY_PATH, 0, &facts) != 0 ||
+           (facts.known_attributes & IS_MOUNT_ROOT) == 0 ||
+           (facts.attributes & IS_MOUNT_ROOT) != 0;
 }

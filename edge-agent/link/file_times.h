@@ -22,5 +22,10 @@ uint64_t file_birth_ns(int dir, const char *last);
  * other mount gets that number before the next boot. */
 uint64_t file_mount_id(const char *path);
 uint64_t file_mount_id_of(int fd);
+/* The same, but returns 0 if a later mount may get the number. */
+[[nodiscard]] uint64_t file_unique_mount_id_of(int fd);
+/* Returns true unless Linux says that @fd is not the top of its mount, which it
+ * can since 5.8. */
+[[nodiscard]] bool file_may_be_mount_root(int fd);
 
 #endif

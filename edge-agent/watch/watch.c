@@ -609,9 +609,9 @@ static void ask_for_modes(struct watch *w)
     if (undecided.len > 0) {
         free(w->question);
         w->question = mem_printf(
-            "there were already files in %s, so the agent deletes nothing "
-            "there; "
-            "give --watch-leave to keep stored files, or --no-watch-leave to "
+            "there may be an archive in %s, so the agent deletes nothing "
+            "there; give --watch-leave to keep stored files, or "
+            "--no-watch-leave to "
             "delete them",
             (const char *)undecided.data);
         log_line(LOG_WARN, w->question, nullptr);

@@ -30,8 +30,9 @@ static const char FILE_NAME[] = "watch-modes";
 static constexpr size_t HASH_BYTES = 8;
 static constexpr size_t ENTRIES_MAX = 200; /* one block; the oldest gives way */
 static constexpr uint32_t TYPE_JFFS2 = 0x72b6;
-/* It keeps its inodes, but its f_fsid is only the number of its device. */
+/* They keep their inodes, but their f_fsid is only the number of a device. */
 static constexpr uint32_t TYPE_F2FS = 0xf2f52010;
+static constexpr uint32_t TYPE_XFS = 0x58465342;
 
 struct entry {
     uint8_t real[HASH_BYTES], given[HASH_BYTES];
@@ -271,15 +272,27 @@ static bool is_built_in(int fd, const struct statfs *fs)
             own.st_dev == root.st_dev);
 }
 
-/* Returns a name that ends with this mount, or NULL. */
+/* Before Linux 5.13, every tmpfs has an f_fsid of zeros. */
+static bool has_serial_number(const struct file_volume *v,
+                              const struct statfs *fs)
+{
+    const uint32_t type = (uint32_t)fs->f_type;
+
+    return v->id != v->fsid_id ||
+           (v->keeps_inodes && type != TYPE_F2FS && type != TYPE_XFS &&
+            memcmp(&fs->f_fsid, &(fsid_t){}, sizeof fs->f_fsid) != 0);
+}
+
+/* Returns a name that ends with this mount, or NULL. Before Linux 6.8 there is
+ * none, because the next mount gets the same id and the same device. */
 static char *name_mount(int fd)
 {
     [[gnu::cleanup(buf_free)]] struct buf boot = {};
-    const uint64_t mount = file_mount_id_of(fd);
+    const uint64_t mount = file_unique_mount_id_of(fd);
     struct stat st;
     struct err why;
 
-    if (fstat(fd, &st) != 0 ||
+    if (mount == 0 || fstat(fd, &st) != 0 ||
         fs_read("/proc/sys/kernel/random/boot_id", 64, &boot, &why) != 0) {
         return nullptr;
     }
@@ -295,17 +308,14 @@ static bool hash_open_volume(int fd, const char *place, struct entry *out)
 {
     struct file_volume v;
     struct statfs fs;
-    struct statx st;
+    struct stat st;
 
     if (!file_volume_identify(fd, 0, &v) || fstatfs(fd, &fs) != 0 ||
-        statx(fd, "", AT_EMPTY_PATH, STATX_INO, &st) != 0) {
+        fstat(fd, &st) != 0) {
         return false;
     }
-    const bool has_serial =
-        v.id != v.fsid_id ||
-        (v.keeps_inodes && (uint32_t)fs.f_type != TYPE_F2FS);
-    const bool is_bound =
-        v.keeps_inodes && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+    const bool has_serial = has_serial_number(&v, &fs);
+    const bool is_bound = v.keeps_inodes && file_may_be_mount_root(fd);
     char *name = has_serial || is_built_in(fd, &fs) ? mem_printf("%s", "")
                                                     : mount_share_name(fd);
     const bool lasts = name != nullptr;
@@ -315,7 +325,7 @@ static bool hash_open_volume(int fd, const char *place, struct entry *out)
     }
     char *text = mem_printf(
         "%x %x %llu %s%s", (unsigned)fs.f_type, has_serial ? v.id : 0,
-        is_bound ? (unsigned long long)st.stx_ino : 0, name, place);
+        is_bound ? (unsigned long long)st.st_ino : 0, name, place);
     char *slot = mem_printf("mount %s", place);
 
     hash(text, out->real);

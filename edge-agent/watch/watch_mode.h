@@ -12,7 +12,8 @@
  * has an entry too, in which both hashes are that of its place and identity.
  * That is its serial number or the name of its share. A volume that has neither
  * and could be exchanged is known only while its mount lasts, and its second
- * hash is that of the place alone.
+ * hash is that of the place alone. If the kernel reuses the ids of mounts, it
+ * is never known.
  *
  * Threads: the agent's loop.
  */

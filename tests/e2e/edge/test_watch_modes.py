@@ -1,19 +1,26 @@
 """Goal: the agent deletes no archive unless it is told to, and a folder keeps its mode.
 
 Method: an agent without a store is started again and again, with and without the mode."""
+import contextlib
 import os
 import re
 import subprocess
 
 import pytest
 
+from rig import libraries
 from rig.edge import edge_agent
 from rig.edge.accounts import record
+from rig.edge.skip_clock import SkipClock
 from rig.util import eventually
 
 
 class Agent(edge_agent.Agent):
     states_watch_mode = False
+    launcher = ()
+
+    def arguments(self):
+        return [*self.launcher, *super().arguments()]
 
     def restart(self, *flags):
         self.stop()
@@ -165,3 +172,51 @@ def test_a_volume_without_a_serial_number_is_not_taken_for_another(agent, tmp_pa
     finally:
         agent.kill()
         subprocess.run(["umount", queue], check=True)
+
+
+@contextlib.contextmanager
+def mounted(agent, kind, folder):
+    if subprocess.run(["mount", "-t", kind, "card", folder], capture_output=True).returncode != 0:
+        pytest.skip("needs root")
+    try:
+        yield
+    finally:
+        agent.stop()
+        subprocess.run(["umount", folder], check=True)
+
+
+def test_an_id_that_the_next_mount_gets_too_proves_nothing(agent, tmp_path):
+    queue = tmp_path / "queue"
+    source = os.path.join(os.path.dirname(edge_agent.__file__), "reused_mounts.c")
+    agent.launcher = "env", f"LD_PRELOAD={libraries.build(source, tmp_path)} {os.environ.get('LD_PRELOAD', '')}"
+    with mounted(agent, "ramfs", queue):
+        agent.restart(f"--watch={queue}")
+        assert not agent.question()
+    with mounted(agent, "ramfs", queue):
+        record(queue / "old")
+        agent.start()
+        assert str(queue) in agent.question()
+
+
+def test_a_queue_in_memory_keeps_its_stated_mode(agent, tmp_path):
+    queue = tmp_path / "queue"
+    for flags in ["--no-watch-leave"], []:
+        with mounted(agent, "tmpfs", queue):
+            record(queue / "early")
+            agent.restart(f"--watch={queue}", *flags)
+            eventually(lambda: not os.listdir(queue))
+            assert not agent.question()
+
+
+def test_a_queue_drains_where_the_kernel_may_grant_no_lease(agent, tmp_path):
+    """Recent kernels grant none on ramfs. A file then has to rest before it is stored, and again before it is deleted."""
+    queue, clock = tmp_path / "queue", SkipClock(tmp_path)
+    agent.launcher = clock.command([])
+    with mounted(agent, "ramfs", queue):
+        record(queue / "early")
+        agent.restart(f"--watch={queue}", "--no-watch-leave")
+        clock.skip(61)
+        eventually(lambda: "early" not in os.listdir(queue))
+        clock.skip(61)
+        eventually(lambda: not os.listdir(queue))
+        assert agent.status()["objects"] == 1
