@@ -337,8 +337,11 @@ static void pass(struct search *s, const struct log_rule *rule,
                  const struct candidate *c)
 {
     struct tail *t = s->tail;
+    /* A log that was empty or missing when the agent stopped has no place. */
+    const bool has_gap =
+        t->at.changed_ns != 0 || lines_account(t->lines)->previous_ms != 0;
 
-    if (rule->verdict == LOG_DOUBTFUL && t->at.changed_ns != 0 && !s->doubts) {
+    if (rule->verdict == LOG_DOUBTFUL && has_gap && !s->doubts) {
         s->doubts = true;
         log_line(LOG_WARN,
                  "a file with an unknown name may hold rotated lines, and is "

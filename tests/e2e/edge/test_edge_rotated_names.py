@@ -109,3 +109,18 @@ def test_rotated_files_are_reported_once_the_one_with_the_place_is_gone(make_dev
     (tmp_path / "app" / (NAMES["caddy"](1) + ".gz")).unlink()
     d.start()
     assert "rotated lines were left unread" in flush(d) and account(d, "tail", "app")["possible_losses"] == 1
+
+
+@pytest.mark.parametrize("packs", (False, True))
+def test_rotated_files_are_reported_if_the_log_had_no_line_yet(make_device, tmp_path, packs):
+    log = Log(tmp_path / "app")
+    log.rotate("caddy", packs)
+    log.path.write_text("")
+    d = make_device(f"--tail=app={log.path}", seal="cluster")
+    d.stop()
+    d.start()
+    assert flush(d) == ""
+    d.stop()
+    log.rotate("caddy", packs)
+    d.start()
+    assert "rotated lines were left unread" in flush(d) and account(d, "tail", "app")["possible_losses"] == 1
