@@ -32,6 +32,7 @@ struct index_entry {
     unsigned kind : 2;
     bool unsure : 1;   /* it is stranded by spool_overtaken.c */
     bool outdated : 1; /* a note keeps it unsure */
+    bool rejected : 1; /* It is refused for what it is, so no wait helps. */
     uint8_t class_id;
     uint8_t lane;
     uint8_t refusal;   /* 0, or the number of a reason (spool_refused.h) */

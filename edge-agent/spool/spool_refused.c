@@ -63,7 +63,7 @@ void spool_refuse(struct spool *s, uint64_t id, const char *why)
     }
     e->refusal = reason;
     e->resting = true;
-    e->overdue = false;
+    e->overdue = e->rejected = false;
 }
 
 const char *spool_refusal(const struct spool *s, const struct index_entry *e)

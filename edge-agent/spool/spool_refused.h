@@ -46,8 +46,8 @@
 struct index_entry;
 struct spool;
 
-/* Instead of an id: all objects that the store has refused one by one, and
- * those together with the overdue ones. */
+/* Instead of an id: all objects that are rejected or stranded, and those
+ * together with the ones that the store may yet take. */
 #define REFUSED_ALL 0
 #define REFUSED_BACKLOG UINT64_MAX
 

@@ -138,7 +138,7 @@ static bool settle_refusal(struct sync *s, uint64_t id, enum s3_verdict verdict,
                            const char *code, const char *why)
 {
     if (sync_blame(s, id, verdict, code) == BLAME_OBJECT) {
-        sync_refused(s, id, why);
+        sync_rejected(s, id, why);
         return false;
     }
     sync_plan_end(&s->plan, id, true);

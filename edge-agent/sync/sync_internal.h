@@ -151,6 +151,7 @@ struct sync {
     struct large *large;     /* NULL: none under way */
     struct large *suspended; /* of a file that was interrupted; or NULL */
     unsigned slots_to_check; /* for uploads of objects that are gone */
+    unsigned file_strikes;   /* of a file whose upload could not be created */
     bool file_was_lost;      /* its upload, since a file was last completed */
     /* Both are NULL without an update key (sync_update.h, sync_parcel.h). */
     struct sync_update *update;
@@ -283,6 +284,8 @@ void sync_flush_tell(struct sync *s);
 /* sync_refused.c: sets an object aside. @why is reported to the cluster, so it
  * must not name the object. */
 void sync_refused(struct sync *s, uint64_t id, const char *why);
+/* The same, if the store has found fault with the object itself. */
+void sync_rejected(struct sync *s, uint64_t id, const char *why);
 /* Decides whose fault it is that the store refuses @id, which may be FILE_ID.
  * Lets the object step back if that is the consequence. */
 [[nodiscard]] enum blame sync_blame(struct sync *s, uint64_t id,
@@ -355,7 +358,7 @@ struct s3_outcome sync_s3_classify(const struct uplink_answer *a,
 void sync_s3_failed(struct sync *s, const struct uplink_answer *a,
                     const struct s3_outcome *o);
 /* Sets @id aside, with the answer as the reason. */
-void sync_s3_set_aside(struct sync *s, uint64_t id,
+void sync_s3_set_aside(struct sync *s, uint64_t id, enum blame blame,
                        const struct uplink_answer *a,
                        const struct s3_outcome *o);
 /* Append an object's content type and metadata, as fields of a PUT. */

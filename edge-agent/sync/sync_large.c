@@ -737,8 +737,10 @@ static int address(struct sync *s, const struct spool_object *o,
 bool sync_large_start_file(struct flight *f, uint64_t rival_ms)
 {
     struct sync *s = f->sync;
-    struct large l = {
-        .id = FILE_ID, .more = true, .was_lost = s->file_was_lost};
+    struct large l = {.id = FILE_ID,
+                      .more = true,
+                      .was_lost = s->file_was_lost,
+                      .strikes = s->file_strikes};
     struct err err = {{0}};
     int code;
 
@@ -762,6 +764,7 @@ bool sync_large_start_file(struct flight *f, uint64_t rival_ms)
         send_abort(f);
         return true;
     }
+    s->file_strikes = 0;
     l.size = l.file.stored_size;
     l.file.id = FILE_ID;
     sync_own_key_open_file(s, l.identity);

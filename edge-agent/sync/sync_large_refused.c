@@ -1,7 +1,6 @@
 /* sync_large_refused.c: acts on a refusal of a step of the upload in parts. */
 #include <string.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "edge-agent/sync/sync_reference.h"
@@ -37,8 +36,23 @@ static void set_aside(struct sync *s, const struct uplink_answer *a,
                      "the store keeps aborting the upload of a large object, "
                      "perhaps by a lifecycle rule, so the upload begins again");
     } else {
-        sync_s3_set_aside(s, s->large->id, a, o);
+        sync_s3_set_aside(s, s->large->id, BLAME_OBJECT, a, o);
     }
+    sync_large_close_file(s, ERR_DENIED, o->code);
+    end_upload(s, o);
+}
+
+/* A file cannot keep its parts, because its source sends one file at a time.
+ * The source offers it again after a pause. */
+static void make_way(struct sync *s, const struct uplink_answer *a,
+                     const struct s3_outcome *o)
+{
+    if (s->large->id != FILE_ID) {
+        sync_s3_set_aside(s, s->large->id, BLAME_SUSPECT, a, o);
+        sync_large_put_off(s);
+        return;
+    }
+    sync_succeeded(s); /* so that the others go in the same flush */
     sync_large_close_file(s, ERR_DENIED, o->code);
     end_upload(s, o);
 }
@@ -66,9 +80,7 @@ static void follow_blame(struct sync *s, const struct uplink_answer *a,
             set_aside(s, a, o);
             break;
         case BLAME_SUSPECT:
-            CHECK(id != FILE_ID); /* Only a held object is ever a suspect. */
-            sync_s3_set_aside(s, id, a, o);
-            sync_large_put_off(s);
+            make_way(s, a, o);
             break;
         case BLAME_UNKNOWN:
         case BLAME_STORE:
@@ -76,6 +88,7 @@ static void follow_blame(struct sync *s, const struct uplink_answer *a,
             sync_put_off(s, id);
             /* Without an upload, it loses nothing by leaving its place. */
             if (blame == BLAME_UNKNOWN && l->upload == nullptr) {
+                s->file_strikes = id == FILE_ID ? l->strikes : s->file_strikes;
                 start_over(s, o);
             }
             break;

@@ -86,7 +86,7 @@ void sync_reference_rename(struct sync *s, uint64_t id)
     struct spool_reference *r = spool_reference_find(s->spool, id);
 
     if (r == NULL || r->renamed) {
-        sync_refused(s, id, "another object has its name");
+        sync_rejected(s, id, "another object has its name");
         return;
     }
     r->renamed = true;

@@ -116,6 +116,16 @@ void sync_refused(struct sync *s, uint64_t id, const char *why)
     set_aside(s, id, why, &s->refusals, s->aside.why);
 }
 
+void sync_rejected(struct sync *s, uint64_t id, const char *why)
+{
+    sync_refused(s, id, why);
+    struct index_entry *e = spool_index_get(spool_held(s->spool), id);
+
+    if (e != nullptr) {
+        e->rejected = true;
+    }
+}
+
 enum blame sync_blame(struct sync *s, uint64_t id, enum s3_verdict verdict,
                       const char *code)
 {
@@ -124,14 +134,16 @@ enum blame sync_blame(struct sync *s, uint64_t id, enum s3_verdict verdict,
     const struct sync_suspect known = sync_plan_suspect(&s->plan, id);
     const struct large *l =
         s->large != nullptr && s->large->id == id ? s->large : nullptr;
+    /* A file that is being sent is a part of its source's backlog. */
+    const bool is_counted = e == nullptr || e->refusal == 0;
     const enum blame blame = blame_decide((struct refusal){
         .verdict = verdict,
         .code = code,
         .others_passed = known.others_passed,
         .was_lost = l != nullptr && l->was_lost,
-        .strikes = l != nullptr && e != nullptr ? l->strikes : 0,
-        .others_wait =
-            spool_index_count(held) > spool_refused_count(s->spool) + 1});
+        .strikes = l != nullptr ? l->strikes : 0,
+        .others_wait = spool_index_count(held) + s->unspooled(s->arg).objects >
+                       spool_refused_count(s->spool) + is_counted});
 
     if (e != nullptr && (blame == BLAME_UNKNOWN || blame_is_loss(code))) {
         sync_plan_step_back(
@@ -292,7 +304,7 @@ int sync_drop_refused(struct sync *s, uint64_t id, uint64_t *count,
     while ((e = spool_refused_after(s->spool, after)) != NULL &&
            (many || e->id == id)) {
         after = e->id;
-        if (id != REFUSED_ALL || !e->overdue) {
+        if (id != REFUSED_ALL || e->rejected || e->stranded) {
             give_up(s, after);
             ++*count;
         }

@@ -112,14 +112,18 @@ void sync_s3_failed(struct sync *s, const struct uplink_answer *a,
     sync_failed(s, "%s", describe(s, a, o, why));
 }
 
-void sync_s3_set_aside(struct sync *s, uint64_t id,
+void sync_s3_set_aside(struct sync *s, uint64_t id, enum blame blame,
                        const struct uplink_answer *a,
                        const struct s3_outcome *o)
 {
     char why[SYNC_ERROR_MAX];
 
     sync_succeeded(s); /* the link works, so others need not wait */
-    sync_refused(s, id, describe(s, a, o, why));
+    if (blame == BLAME_OBJECT) {
+        sync_rejected(s, id, describe(s, a, o, why));
+    } else {
+        sync_refused(s, id, describe(s, a, o, why));
+    }
 }
 
 static void all_delivered(struct flight *f)
@@ -182,7 +186,7 @@ static void judge(struct flight *f, const struct uplink_answer *a)
     blame = f->request == S3_TAR ? BLAME_STORE
                                  : sync_blame(s, f->ids[0], o.verdict, o.code);
     if (blame == BLAME_OBJECT || blame == BLAME_SUSPECT) {
-        sync_s3_set_aside(s, f->ids[0], a, &o);
+        sync_s3_set_aside(s, f->ids[0], blame, a, &o);
         f->count = 0;
         return;
     }

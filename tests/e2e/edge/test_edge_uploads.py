@@ -109,9 +109,48 @@ def test_an_object_that_does_not_arrive_holds_up_no_other(make, store, body, ste
     agent.give("bad", body)
     agent.give("good", LARGE)
     flush_until(agent, lambda: "box/good" in store.objects and reason in agent.status().get("set_aside_reason", ""))
+    assert agent.command("refused", "drop", "all").stdout == "objects dropped: 0\n"
     store.instead = lambda method, target: method == "GET" and instead(method, target)
     flush_until(agent, lambda: agent.status()["objects"] == 0)
     assert agent.opened(store.objects["box/bad"]) == body
+
+
+@pytest.mark.parametrize("step", ["?uploads", "?partNumber=2"])
+def test_a_file_that_does_not_arrive_holds_up_no_other(make, store, tmp_path, step):
+    """Both files are too large for the spool."""
+    folder = tmp_path / "clips"
+    folder.mkdir()
+    for name in "bad", "good":
+        (folder / name).write_bytes(LARGE)
+    store.instead = lambda method, target: (
+        error(404, "NoSuchKey") if method == "HEAD" else target.startswith("/box/bad" + step) and error(403, "QuotaExceeded"))
+    agent = make("--max-bytes=4MiB", f"--watch={folder}")
+    flush_until(agent, lambda: "box/good" in store.objects)
+    assert (folder / "bad").exists() and "QuotaExceeded" in agent.text()
+    store.instead = lambda method, target: method == "HEAD" and error(404, "NoSuchKey")
+    flush_until(agent, lambda: "box/bad" in store.objects)
+    assert agent.opened(store.objects["box/bad"]) == LARGE
+
+
+def test_an_object_that_was_there_before_does_not_show_that_archives_are_unpacked(make, store):
+    agent = make()
+    for i in range(5):
+        agent.give(f"k{i}", b"%d" % i)
+    store.stored = lambda body: {}  # The first object arrives, and the agent does not learn that.
+    assert "without an ETag" in agent.command("flush").stderr
+    agent.kill()
+
+    def confirm(body):
+        return {"ETag": hashlib.md5(body).hexdigest()}
+
+    def look(key):
+        return (200, b"", confirm(store.objects[key])) if key in store.objects else error(404, "NoSuchKey")
+
+    store.stored, store.instead = confirm, lambda method, target: method == "HEAD" and look(target[1:])
+    agent.flags.append("--snowball")
+    agent.start()
+    agent.flush()
+    util.eventually(lambda: sorted(store.objects) == [f"box/k{i}" for i in range(5)])
 
 
 @pytest.mark.parametrize("look", [error(404, "NoSuchKey"), error(403, "AccessDenied"), (200, b"", {"ETag": "0" * 32})],
