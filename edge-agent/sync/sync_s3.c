@@ -3,7 +3,8 @@
  * One PUT or DELETE at a time on each connection; where the store unpacks tars
  * (x-amz-meta-snowball-auto-extract), small objects without metadata of their
  * own go many in one. A store that does not unpack them answers 200 too, so a
- * tar has only one object until the agent has found that one at the store.
+ * tar has only one object until the agent has found that one at the store, and
+ * not the tar.
  * Large ones are uploads in parts (sync_large.c). What got no answer is sent
  * again, so an object may be put twice: the same bytes under the same key.
  */
@@ -439,8 +440,8 @@ static void on_tar_removed(void *arg, int code, const struct uplink_answer *a,
     sync_pump(f->sync);
 }
 
-/* The object goes again by itself, also if the store refuses this deletion. */
-static void remove_tar(struct flight *f)
+/* Returns the path of the tar on trial, or NULL; free(). */
+static char *trial_path(const struct flight *f)
 {
     char *member = member_path(f), *path = nullptr;
 
@@ -448,37 +449,31 @@ static void remove_tar(struct flight *f)
         member[1 + strcspn(member + 1, "/")] = '\0';
         path = tar_path(f, member + 1);
     }
-    sync_all_again(f);
-    if (path != nullptr) {
-        sync_send(f, FLIGHT_BATCH,
-                  &(struct uplink_request){.method = "DELETE", .path = path},
-                  on_tar_removed);
-    }
-    free(path);
     free(member);
+    return path;
 }
 
-/* An older version may have the key, so only the MD5 is evidence. */
-static bool shows_member(const struct flight *f, const struct uplink_answer *a)
+/* Takes @path. If that is NULL, the object goes again. */
+static void send_about_trial(struct flight *f, const char *method, char *path,
+                             uplink_done done)
 {
-    const char *etag = http_field(a->head, "ETag");
-    char hex[2 * PRIM_MD5 + 1];
-
-    return a->status == 200 && etag != nullptr &&
-           strcasestr(etag, text_hex(f->member_md5, PRIM_MD5, hex)) != nullptr;
+    if (path == nullptr) {
+        sync_all_again(f);
+        return;
+    }
+    sync_send(f, FLIGHT_BATCH,
+              &(struct uplink_request){.method = method, .path = path}, done);
+    free(path);
 }
 
-static void end_trial(struct flight *f, const struct uplink_answer *a)
+/* The object goes again by itself, also if the store refuses the deletion of a
+ * tar that it @has_kept. */
+static void fail_trial(struct flight *f, const struct uplink_answer *a,
+                       bool has_kept)
 {
     struct sync *s = f->sync;
     const struct s3_outcome o = sync_s3_classify(a, &(struct s3_expected){});
 
-    if (shows_member(f, a)) {
-        s->unpacks = true;
-        all_delivered(f);
-        sync_remember(s, false);
-        return;
-    }
     if (a->status != 200 && o.verdict == S3_VERDICT_RETRY) {
         sync_s3_failed(s, a, &o);
         sync_all_again(f);
@@ -491,11 +486,40 @@ static void end_trial(struct flight *f, const struct uplink_answer *a)
                  nullptr);
     }
     s->snowball = false;
-    if (a->status == 404) {
-        remove_tar(f);
-    } else {
+    char *path = has_kept ? trial_path(f) : nullptr;
+
+    sync_all_again(f);
+    send_about_trial(f, "DELETE", path, on_tar_removed);
+}
+
+/* The member may be there from a PUT whose answer was lost, or that came just
+ * before a restart. A store that unpacks a tar does not keep it. */
+static void on_tar_sought(void *arg, int code, const struct uplink_answer *a,
+                          const char *why)
+{
+    struct flight *f = arg;
+    struct sync *s = f->sync;
+
+    if (!sync_landed(f, code, a, why)) {
         sync_all_again(f);
+    } else if (a->status == 404) {
+        s->unpacks = true;
+        all_delivered(f);
+        sync_remember(s, false);
+    } else {
+        fail_trial(f, a, a->status == 200);
     }
+    sync_pump(s);
+}
+
+/* An older version may have the key, so only the MD5 is evidence. */
+static bool shows_member(const struct flight *f, const struct uplink_answer *a)
+{
+    const char *etag = http_field(a->head, "ETag");
+    char hex[2 * PRIM_MD5 + 1];
+
+    return a->status == 200 && etag != nullptr &&
+           strcasestr(etag, text_hex(f->member_md5, PRIM_MD5, hex)) != nullptr;
 }
 
 static void on_member(void *arg, int code, const struct uplink_answer *a,
@@ -503,26 +527,19 @@ static void on_member(void *arg, int code, const struct uplink_answer *a,
 {
     struct flight *f = arg;
 
-    if (sync_landed(f, code, a, why)) {
-        end_trial(f, a);
-    } else {
+    if (!sync_landed(f, code, a, why)) {
         sync_all_again(f);
+    } else if (shows_member(f, a)) {
+        send_about_trial(f, "HEAD", trial_path(f), on_tar_sought);
+    } else {
+        fail_trial(f, a, a->status == 404);
     }
     sync_pump(f->sync);
 }
 
 static void look_for_member(struct flight *f)
 {
-    char *path = member_path(f);
-
-    if (path == nullptr) {
-        sync_all_again(f);
-        return;
-    }
-    sync_send(f, FLIGHT_BATCH,
-              &(struct uplink_request){.method = "HEAD", .path = path},
-              on_member);
-    free(path);
+    send_about_trial(f, "HEAD", member_path(f), on_member);
 }
 
 /* ---- the next ---- */
