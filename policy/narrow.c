@@ -9,7 +9,6 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/acl.h"
 #include "policy/iam.h"
 #include "policy/iam_scope.h"
 #include "policy/iam_statement.h"
@@ -19,14 +18,6 @@
          item = json_tree_next(list, item))
 
 #define VERSION_WITH_VARIABLES "2012-10-17"
-
-static void take(struct iam_text value, struct buf *out)
-{
-    buf_clear(out);
-    if (value.len > 0) {
-        buf_append(out, value.p, value.len);
-    }
-}
 
 static void copy_node(struct json_writer *w, const char *name,
                       const struct json_node *n)
@@ -252,46 +243,6 @@ static bool covers(const struct json_node *wide, const struct json_node *part)
     return true;
 }
 
-/* Writes what two such values share, and returns false if that is nothing. */
-static bool write_shared(struct json_writer *w, const char *name,
-                         const struct json_node *a, const struct json_node *b)
-{
-    const struct json_writer before = *w;
-    const size_t len = w->out->len;
-    bool any = false;
-
-    if (covers(a, b) || covers(b, a)) {
-        copy_node(w, name, covers(b, a) ? a : b);
-        return true;
-    }
-    if (a != NULL && a->kind == JSON_OBJECT) {
-        json_write_object(w, name);
-        for (const struct json_node *m = a->first; m != NULL; m = m->next) {
-            any |= write_shared(w, m->name, m, json_tree_member(b, m->name));
-        }
-    } else {
-        json_write_array(w, name);
-        EACH_ITEM (n, a) {
-            if (list_covers(b, n->text)) {
-                copy_node(w, NULL, n);
-                any = true;
-            }
-        }
-        EACH_ITEM (n, b) {
-            if (list_covers(a, n->text) && !is_listed(a, n)) {
-                copy_node(w, NULL, n);
-                any = true;
-            }
-        }
-    }
-    json_write_end(w);
-    if (!any) {
-        *w = before;
-        w->out->len = len;
-    }
-    return any;
-}
-
 enum { SCOPES = 3, LIMITS = 4 };
 static const char *const scopes[SCOPES] = {"Principal", "Action", "Resource"};
 static const char *const limits[LIMITS] = {"NotPrincipal", "NotAction",
@@ -346,135 +297,6 @@ static bool are_covered(const struct json_node *parts, bool denying,
 static bool is_within(const struct json_node *a, const struct json_node *b)
 {
     return are_covered(a, false, b) && are_covered(b, true, a);
-}
-
-static void write_shared_allow(struct json_writer *list,
-                               const struct json_node *a,
-                               const struct json_node *b)
-{
-    struct buf text = {0};
-    struct json_writer w = json_write_start(&text);
-    bool shared = !iam_statement_denies(a) && !iam_statement_denies(b);
-
-    if (has_any_owner(b) || !has_any_owner(a)) {
-        copy_node(&w, "Sid", json_at(a, "Sid"));
-    }
-    json_write_text(&w, "Effect", "Allow");
-    for (size_t i = 0; i < SCOPES && shared; i++) {
-        shared = write_shared(&w, scopes[i], json_at(a, scopes[i]),
-                              json_at(b, scopes[i]));
-    }
-    for (size_t i = 0; i < LIMITS && shared; i++) {
-        const struct json_node *x = json_at(a, limits[i]),
-                               *y = json_at(b, limits[i]);
-        shared = x == NULL || y == NULL || is_same(x, y);
-        copy_node(&w, limits[i], x != NULL ? x : y);
-    }
-    json_write_finish(&w);
-    if (shared) {
-        buf_append(json_write_value(list, NULL), text.data, text.len);
-    }
-    buf_free(&text);
-}
-
-static void merge_statements(const struct json_node *old,
-                             const struct json_node *new, struct buf *out)
-{
-    struct json_writer w = json_write_start(out);
-    size_t empty_len;
-
-    json_write_text(&w, "Version", VERSION_WITH_VARIABLES);
-    json_write_array(&w, "Statement");
-    empty_len = out->len;
-    EACH_ITEM (s, old) {
-        if (iam_statement_denies(s) || is_covered(s, new)) {
-            copy_node(&w, NULL, s);
-            continue;
-        }
-        EACH_ITEM (later, new) {
-            write_shared_allow(&w, s, later);
-        }
-    }
-    EACH_ITEM (s, new) {
-        if (iam_statement_denies(s) && !is_covered(s, old)) {
-            copy_node(&w, NULL, s);
-        }
-    }
-    if (out->len == empty_len) {
-        buf_clear(out);
-        return;
-    }
-    json_write_end(&w);
-    json_write_finish(&w);
-}
-
-static bool is_public(struct iam_text text)
-{
-    struct iam_policy *policy = NULL;
-    const bool is =
-        text.len > 0 &&
-        iam_read(IAM_RESOURCE, NULL, text.p, text.len, &policy, NULL) == 0 &&
-        iam_is_public(policy);
-
-    iam_free(policy);
-    return is;
-}
-
-/* RestrictPublicBuckets suspends all grants to other accounts, but only while
- * the policy is public. So @policy gets a public statement that allows no
- * action, and the users of the bucket's own account keep their grants. */
-static void keep_public(struct buf *policy)
-{
-    struct statements all;
-    struct json_writer w;
-
-    if (is_public(narrow_text(policy))) {
-        return;
-    }
-    statements_read(narrow_text(policy), &all);
-    if (!are_covered(all.list, false, NULL)) { /* it has an Allow */
-        buf_clear(policy);
-        w = json_write_start(policy);
-        json_write_text(&w, "Version", VERSION_WITH_VARIABLES);
-        json_write_array(&w, "Statement");
-        EACH_ITEM (s, all.list) {
-            copy_node(&w, NULL, s);
-        }
-        json_write_object(&w, NULL);
-        json_write_text(&w, "Sid", "RestoredAsRestricted");
-        json_write_text(&w, "Effect", "Allow");
-        json_write_text(&w, "Principal", "*");
-        json_write_text(&w, "NotAction", "*");
-        json_write_text(&w, "Resource", "*");
-        json_write_end(&w);
-        json_write_end(&w);
-        json_write_finish(&w);
-    }
-    statements_free(&all);
-}
-
-void narrow_policy(const struct narrow_values *v, struct buf *out)
-{
-    struct statements old, new;
-
-    statements_read(v->then, &old);
-    statements_read(v->now, &new);
-    if (is_within(old.list, new.list)) {
-        take(v->then, out);
-    } else if (is_within(new.list, old.list)) {
-        take(v->now, out);
-    } else {
-        merge_statements(old.list, new.list, out);
-    }
-    if ((v->was_restricted && is_public(v->then)) ||
-        (v->is_restricted && is_public(v->now))) {
-        keep_public(out);
-    }
-    if (out->len > IAM_RESOURCE_BYTES_MAX) {
-        take(v->then, out);
-    }
-    statements_free(&old);
-    statements_free(&new);
 }
 
 /* ---- sets of identity policies ---- */
@@ -663,29 +485,6 @@ bool narrow_is_for_everyone(const struct json_node *statement)
            json_at(statement, "NotPrincipal") != NULL;
 }
 
-bool narrow_may_deny(const struct buf *set)
-{
-    struct statements all;
-    bool may_deny;
-
-    statements_read(narrow_text(set), &all);
-    may_deny = !all.is_complete || !are_covered(all.list, true, NULL);
-    statements_free(&all);
-    return may_deny;
-}
-
-void narrow_identity_policies(const struct buf *a, const struct buf *b,
-                              struct buf *out)
-{
-    struct statements x, y;
-
-    statements_read(narrow_text(a), &x);
-    statements_read(narrow_text(b), &y);
-    merge_statements(x.list, y.list, out);
-    statements_free(&x);
-    statements_free(&y);
-}
-
 /* ---- public access blocks, as s3_public_access_judge writes them ---- */
 
 static bool has_flag(struct iam_text block, const char *flag)
@@ -706,104 +505,4 @@ bool narrow_ignores_public_acls(struct iam_text block)
 bool narrow_restricts_public_buckets(struct iam_text block)
 {
     return has_flag(block, "RestrictPublicBuckets");
-}
-
-void narrow_public_access(const struct narrow_values *v, struct buf *out)
-{
-    static const char *const flags[] = {"BlockPublicAcls", "IgnorePublicAcls",
-                                        "BlockPublicPolicy",
-                                        "RestrictPublicBuckets"};
-    bool added = false;
-
-    buf_str(out,
-            "<PublicAccessBlockConfiguration "
-            "xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
-    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
-        bool was = has_flag(v->then, flags[i]), is = has_flag(v->now, flags[i]);
-        buf_printf(out, "<%s>%s</%s>", flags[i], was || is ? "true" : "false",
-                   flags[i]);
-        added |= is && !was;
-    }
-    buf_str(out, "</PublicAccessBlockConfiguration>");
-    if (!added) {
-        take(v->then, out);
-    }
-}
-
-/* ---- ACLs ---- */
-
-/* Returns the permissions that @acl gives to the grantee of @to. A public group
- * that is ignored gives its members nothing. */
-static unsigned granted(const struct narrow_values *v, const struct acl *acl,
-                        const struct acl_grant *to)
-{
-    const bool groups_count =
-        !v->ignores_public_acls || to->grantee == ACL_AUTHENTICATED_USERS;
-    unsigned all = 0;
-
-    for (size_t i = 0; i < acl->count; i++) {
-        const struct acl_grant *g = &acl->grants[i];
-        const bool includes =
-            g->grantee == ACL_ALL_USERS ||
-            (g->grantee == ACL_AUTHENTICATED_USERS && to->grantee == ACL_USER);
-        if ((includes && groups_count) ||
-            (g->grantee == to->grantee && strcmp(g->name, to->name) == 0)) {
-            all |= g->permission;
-        }
-    }
-    return all;
-}
-
-static void keep_bits(const struct acl_grant *g, unsigned bits, struct acl *out)
-{
-    for (unsigned bit = ACL_READ; bit <= ACL_WRITE_ACP; bit <<= 1) {
-        if ((bits & bit) != 0 &&
-            acl_add(out, bit, g->grantee, g->name, NULL) != 0) {
-            break;
-        }
-    }
-}
-
-/* Returns false if some of @g is lost. */
-static bool keep_grant(const struct narrow_values *v, const struct acl_grant *g,
-                       const struct acl *now, struct acl *out)
-{
-    unsigned left = g->permission & granted(v, now, g);
-
-    if (left == g->permission || strcmp(g->name, out->owner) == 0) {
-        return acl_add(out, g->permission, g->grantee, g->name, NULL) == 0;
-    }
-    keep_bits(g, left, out);
-    return false;
-}
-
-void narrow_acl(const struct narrow_values *v, struct buf *out)
-{
-    const struct iam_text then = v->then, now = v->now;
-    struct acl old = {.count = 0}, new = {.count = 0}, both = {.count = 0};
-    bool whole = true;
-
-    if (then.len > 0 && acl_decode(then.p, then.len, &old, NULL) == 0 &&
-        (now.len == 0 || acl_decode(now.p, now.len, &new, NULL) == 0)) {
-        acl_begin(&both, old.owner);
-        for (size_t i = 0; i < old.count; i++) {
-            whole &= keep_grant(v, &old.grants[i], &new, &both);
-        }
-        /* A later grantee may have been one of a group that has lost access. */
-        for (size_t i = 0; i < new.count && !whole; i++) {
-            struct acl_grant g = new.grants[i];
-            g.permission &= ~granted(v, &both, &g);
-            if (g.permission != 0 && strcmp(g.name, old.owner) != 0) {
-                keep_bits(&g, g.permission & granted(v, &old, &g), &both);
-            }
-        }
-    }
-    if (whole) {
-        take(then, out);
-    } else if (now.len > 0) {
-        acl_encode(&both, out);
-    }
-    acl_free(&old);
-    acl_free(&new);
-    acl_free(&both);
 }

@@ -56,9 +56,8 @@ static const struct config_row table[] = {
              "gone, or the copy does not cover that time. With --from-drives, "
              "go on although mirrors are missing."),
     CLI_FLAG("revive-users", revive_users,
-             "restore: also undo later changes to users, groups, devices, keys "
-             "and all other access rights. Removed keys and former secrets "
-             "then work again."),
+             "restore: take users, keys, devices and all other access from the "
+             "backup too. Removed keys and former secrets then work again."),
     CLI_FLAG("stop", stop, "follow: stop the continuous backup."),
     CLI_FLAG("drill", drill,
              "resume: run as a test restore (a drill), which changes no remote "
@@ -791,7 +790,9 @@ static const struct cli_verb verbs[] = {
     {"restore",
      "Create a stopped server's catalogue from a backup or mirror. It first "
      "says what that undoes, as far as the catalogues in DIR show it, and "
-     "their erasures are applied again. Writes made after the backup are lost, "
+     "their erasures are applied again. Access stays as it is. If no newer "
+     "catalogue or mirror can be read, only root is admitted until you resume. "
+     "Writes made after the backup are lost, "
      "and objects that were deleted after the backup may be listed again, "
      "although their data is gone.\n\n"
      "The mirror on the drives has every write, except that with "

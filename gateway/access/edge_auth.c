@@ -131,7 +131,10 @@ static bool judge_peer(struct request *r, const struct edge_peer *p)
     if (r->time_ms / 1000 >= p->cert.not_after_s) {
         return refuse(r, "the certificate has expired");
     }
-    rc = access_device(r->store, p->cert.device, &r->user, &err);
+    rc = access_admit_others(r->store, &err);
+    if (rc == 0) {
+        rc = access_device(r->store, p->cert.device, &r->user, &err);
+    }
     if (rc == ERR_NOT_FOUND) {
         return refuse(r, "the device is not enrolled, or was revoked");
     }
@@ -231,7 +234,12 @@ bool edge_judge(struct request *r)
         return false;
     }
     if (enrols) {
-        return true;
+        struct err err = {};
+        const bool is_admitted = access_admit_others(r->store, &err) == 0;
+        if (!is_admitted) {
+            edge_error(r, 503, "%s", err.text);
+        }
+        return is_admitted;
     }
     if (!edge_authenticate(r)) {
         return false;

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/s3_actions.h"
+#include "gateway/access/s3_auth.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_etag.h"
@@ -773,6 +774,9 @@ bool s3_authorize(struct request *r)
     }
     if (r->op == S3_OP_Preflight) {
         return true; /* CORS judges it */
+    }
+    if (r->user == NULL && !s3_admit_others(r)) {
+        return false;
     }
     if (r->op == S3_OP_CreateBucket && r->store->options->minio_admin &&
         strcmp(r->bucket, S3_MINIO_BUCKET) == 0) {

@@ -21,6 +21,7 @@
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/http/s3_router.h"
+#include "meta/tables/history/meta_timeline.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/identity/key_use.h"
@@ -255,13 +256,38 @@ static bool is_administration(const struct request *r)
     return request_is_admin(r) || r->op == S3_OP_MinioAdmin;
 }
 
-/* Call it when the signature is good. Returns true. */
-static bool note_use(struct request *r)
+bool s3_admit_others(struct request *r)
+{
+    struct err err = {};
+
+    return request_ok(r, access_admit_others(r->store, &err), &err);
+}
+
+/* A restore may bring back root's stored keys and ended sessions too. Its era
+ * is its time. */
+static bool is_root_of_now(const struct request *r)
+{
+    if (!r->user->root) {
+        return false;
+    }
+    if (r->session == NULL) {
+        return !r->user->key_is_stored ||
+               access_is_configured(r->store, r->auth.access_key);
+    }
+    return access_is_configured(r->store, r->session->claims.access_key) &&
+           r->session->claims.made_ms >= meta_point_now(r->store->meta, 0).era;
+}
+
+/* Call it when the signature is good. Returns false if it has replied. */
+static bool admit(struct request *r)
 {
     const char *service = is_administration(r)         ? "godwit"
                           : r->auth.service[0] != '\0' ? r->auth.service
                                                        : "s3";
 
+    if (!is_root_of_now(r) && !s3_admit_others(r)) {
+        return false;
+    }
     if (r->session == NULL) {
         key_use_note(r->store, r->user, r->auth.access_key, service,
                      r->time_ms);
@@ -412,7 +438,7 @@ static bool verify(struct request *r, const struct sigv4_request *s,
     sigv4_keys_get(r->gateway->keys, r->auth.access_key, secret, r->auth.date,
                    r->auth.region, r->auth.service, r->signing_key);
     status = judge_signature(r, s, err);
-    return (status == SIGV4_OK || refuse(r, status, err)) && note_use(r) &&
+    return (status == SIGV4_OK || refuse(r, status, err)) && admit(r) &&
            (!r->auth.presigned || take_headers(r));
 }
 
@@ -501,7 +527,7 @@ static bool authenticate_v2(struct request *r, struct sigv4_request *s)
     }
     status = sigv2_verify(s, &auth, r->by_host ? r->bucket : NULL, secret,
                           r->time_ms, &err);
-    return (status == SIGV4_OK || refuse(r, status, &err)) && note_use(r) &&
+    return (status == SIGV4_OK || refuse(r, status, &err)) && admit(r) &&
            take_payload(r);
 }
 
@@ -646,7 +672,7 @@ bool s3_authenticate_token(struct request *r, const char *access_key,
     if (secret[0] == '\0' || !jwt_is_by_secret(t, secret)) {
         return reply_refuse(r, S3_SignatureDoesNotMatch, nullptr);
     }
-    return note_use(r);
+    return admit(r);
 }
 
 bool s3_authenticate_again(struct request *r)
@@ -803,7 +829,7 @@ bool s3_authenticate_form_v2(struct request *r, const char *policy,
         mem_diff(want, signature, SIGV2_SIGNATURE) != 0) {
         return reply_refuse(r, S3_SignatureDoesNotMatch, NULL);
     }
-    return note_use(r);
+    return admit(r);
 }
 
 bool s3_authenticate_form(struct request *r, const char *policy,
@@ -839,5 +865,5 @@ bool s3_authenticate_form(struct request *r, const char *policy,
         mem_diff(hex, signature, SIGV4_SIGNATURE_HEX) != 0) {
         return reply_refuse(r, S3_SignatureDoesNotMatch, NULL);
     }
-    return note_use(r);
+    return admit(r);
 }

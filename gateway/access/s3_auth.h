@@ -40,4 +40,7 @@ bool s3_authenticate_form_v2(struct request *r, const char *policy,
 /* Is a gathered document what its digests say? False: a reply was made. */
 bool s3_check_document(struct request *r);
 
+/* Replies 503 and returns false while a restored store admits only root. */
+[[nodiscard]] bool s3_admit_others(struct request *r);
+
 #endif

@@ -10,9 +10,7 @@
 #include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "meta/tables/replication/destinations.h"
-#include "meta/tables/users/command_user.h"
 #include "policy/kept_locks.h"
-#include "policy/narrow.h"
 
 /* Runs @insert in @to for each row of @select, which it frees. */
 static int copy_rows(struct step *from, struct step *to, char *select,
@@ -171,106 +169,6 @@ int carry_bucket_locks(struct survivor *later, struct survivor *made,
         struct step s = {
             .a = &made->apply, .db = &made->db, .c = &c, .err = err};
         q.status = carry_locks_of(&later->db, &s, column_u64(q.row, 1), count);
-    }
-    return query_close(&q);
-}
-
-static int narrow_setting(struct meta_db *later, uint64_t bucket,
-                          struct step *s, uint64_t namesake,
-                          enum meta_config_kind kind, narrow_f *narrow)
-{
-    struct buf now = {0}, then = {0}, block = {0}, later_block = {0},
-               both = {0};
-    int rc = meta_config_append(later, bucket, kind, &now, s->err);
-
-    if (rc == 0) {
-        rc = meta_config_append(s->db, namesake, META_CONFIG_PUBLIC_ACCESS,
-                                &block, s->err);
-    }
-    if (rc == 0) {
-        rc = meta_config_append(later, bucket, META_CONFIG_PUBLIC_ACCESS,
-                                &later_block, s->err);
-    }
-    if (rc == 0) {
-        rc = meta_config_append(s->db, namesake, kind, &then, s->err);
-    }
-    if (rc == 0 && !bytes_same(bytes_of_buf(&then), bytes_of_buf(&now))) {
-        const struct narrow_values v = {
-            narrow_text(&then), narrow_text(&now),
-            narrow_ignores_public_acls(narrow_text(&block)),
-            narrow_restricts_public_buckets(narrow_text(&block)),
-            narrow_restricts_public_buckets(narrow_text(&later_block))};
-        narrow(&v, &both);
-        rc = version_config_put(s, namesake, kind, both.data, both.len);
-    }
-    buf_free(&now);
-    buf_free(&then);
-    buf_free(&block);
-    buf_free(&later_block);
-    buf_free(&both);
-    return rc;
-}
-
-/* The policy needs the public access block of each state, and the ACL needs the
- * combined one. */
-static int narrow_access(struct meta_db *later, uint64_t bucket, struct step *s,
-                         uint64_t namesake)
-{
-    static const struct {
-        enum meta_config_kind kind;
-        narrow_f *narrow;
-    } settings[] = {{META_CONFIG_POLICY, narrow_policy},
-                    {META_CONFIG_PUBLIC_ACCESS, narrow_public_access},
-                    {META_CONFIG_ACL, narrow_acl}};
-    int rc = 0;
-
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0] && rc == 0;
-         i++) {
-        rc = narrow_setting(later, bucket, s, namesake, settings[i].kind,
-                            settings[i].narrow);
-    }
-    return rc;
-}
-
-/* @row has the later bucket's id, its name and its owner. */
-static int carry_namesake(struct meta_db *later, struct step *s,
-                          sqlite3_stmt *row, uint64_t *count,
-                          uint64_t *disowned)
-{
-    const uint64_t bucket = column_u64(row, 0);
-    const struct command_bytes owner = column_bytes(row, 2);
-    uint64_t namesake = 0;
-    int rc = step_bucket(s, &s->c->bucket, &namesake);
-
-    if (rc != 0 || s->status == ERR_NO_BUCKET || namesake == bucket ||
-        !(s->bucket_flags & BUCKET_LOCKED)) {
-        return rc;
-    }
-    ++*count;
-    rc = step_run(s, SQL("UPDATE bucket SET owner = ?3"
-                         " WHERE id = ?1 AND owner NOT IN (?2, ?3)",
-                         U64(namesake), TEXT(owner), STRING(META_ROOT_USER)));
-    if (rc != 0) {
-        return rc;
-    }
-    *disowned += (uint64_t)sqlite3_changes(s->db->sqlite);
-    return narrow_access(later, bucket, s, namesake);
-}
-
-int carry_namesakes(struct survivor *later, struct survivor *made,
-                    uint64_t *count, uint64_t *disowned, struct err *err)
-{
-    struct query q =
-        sql_open(&later->db, err,
-                 SQL("SELECT id, name, owner FROM bucket WHERE flags & ?1",
-                     U64(BUCKET_LOCKED)));
-
-    while (query_next(&q)) {
-        const struct command c = {.type = COMMAND_BUCKET_CONFIG,
-                                  .bucket = column_bytes(q.row, 1)};
-        struct step s = {
-            .a = &made->apply, .db = &made->db, .c = &c, .err = err};
-        q.status = carry_namesake(&later->db, &s, q.row, count, disowned);
     }
     return query_close(&q);
 }

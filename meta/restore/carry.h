@@ -18,18 +18,14 @@ struct side {
 };
 
 /* Adds the new buckets with Object Lock or a policy, without the settings that
- * grant or send anything, and counts them in *@count. */
+ * grant or send anything, and counts them in *@count. access_buckets.h gives
+ * them their access. */
 int carry_buckets(struct survivor *later, struct survivor *made,
                   uint64_t *count, struct err *err);
 /* Enables Object Lock where it was enabled later, and adds the later holds and
  * minimums to each bucket's policy. Counts those policies in *@count. */
 int carry_bucket_locks(struct survivor *later, struct survivor *made,
                        uint64_t *count, struct err *err);
-/* A locked bucket that was deleted and made anew gets the versions of both. So
- * it keeps only the access that both allow, and goes to root if their owners
- * differ. Counts such buckets in *@count, and the latter in *@disowned. */
-int carry_namesakes(struct survivor *later, struct survivor *made,
-                    uint64_t *count, uint64_t *disowned, struct err *err);
 /* Gives a state from before the cluster the registry that the cluster began
  * with: server 1 and its first drives. Does nothing if it has a registry. */
 int carry_founding(struct survivor *later, struct survivor *made,

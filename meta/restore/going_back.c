@@ -319,12 +319,6 @@ static int carry_over(struct going_back *g, enum adding adding,
         rc = carry_bucket_locks(
             later, made, partition == 0 ? &g->kept.policies : &shadows, err);
     }
-    if (rc == 0 && adds && partition == 0) {
-        uint64_t count = 0;
-        rc = carry_namesakes(later, made, &count, &g->kept.disowned, err);
-        g->kept.namesakes =
-            count > g->kept.namesakes ? count : g->kept.namesakes;
-    }
     if (rc == 0 && adds && keeps(g, CHANGE_MASTER_KEY)) {
         rc = carry_master_keys(later, made, &g->keyless, err);
     }
@@ -476,12 +470,6 @@ void going_back_print(const struct going_back *g, struct buf *out)
         out,
         "Later buckets that stay, because they have Object Lock or a policy",
         g->kept.buckets);
-    print_count(out,
-                "Buckets that were made anew with Object Lock, and allow only "
-                "what both the old and the new one did",
-                g->kept.namesakes);
-    print_count(out, "Those that go to root, because they had two owners",
-                g->kept.disowned);
     print_count(out, "Policies that keep a later hold or minimum",
                 g->kept.policies);
     print_count(out, "Versions that stay erased", g->erased);

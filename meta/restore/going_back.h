@@ -22,10 +22,9 @@ struct err;
 
 /* What has been written to the earlier state. */
 struct going_back_kept {
-    uint64_t added, buckets;      /* later ones that were carried over */
-    uint64_t namesakes, disowned; /* as in carry_namesakes */
-    uint64_t carried;             /* versions that got a later lock */
-    uint64_t policies;            /* of buckets, likewise */
+    uint64_t added, buckets; /* later ones that were carried over */
+    uint64_t carried;        /* versions that got a later lock */
+    uint64_t policies;       /* of buckets, likewise */
 };
 
 struct going_back {

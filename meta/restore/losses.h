@@ -9,25 +9,22 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "meta/restore/meta_rebuild.h"
+#include "meta/restore/tally.h"
 #include "meta/restore/unreadable.h"
 
 struct err;
 struct meta_db;
 
-#define LOSS_KINDS 62
+#define LOSS_KINDS 36
 
 /* The sums over all partitions. They start zeroed. */
 struct losses {
-    struct meta_rebuild_keys keys; /* the caller's input */
-    uint64_t count[LOSS_KINDS];
-    struct buf names[LOSS_KINDS]; /* the first few */
+    const struct root_keys *roots; /* the caller's input */
+    struct tally kinds[LOSS_KINDS];
     /* Of the versions that are listed again, those without their data. */
-    uint64_t freed_count, moved_count;
-    struct buf freed_names, moved_names;
+    struct tally freed, moved;
     struct unreadable unreadable;
-    uint64_t unreadable_count[UNREADABLE_CAUSES];
-    struct buf unreadable_names[UNREADABLE_CAUSES];
+    struct tally unreadables[UNREADABLE_CAUSES];
 };
 
 /* Adds the losses in one @partition. It goes on after an error, and returns the
@@ -43,5 +40,10 @@ int losses_add_unreadable(struct losses *l, unsigned partition,
  * none. */
 bool losses_print(const struct losses *l, struct buf *out);
 void losses_free(struct losses *l);
+
+/* Appends an indented line for each way in which the access of two first
+ * partitions differs. */
+int losses_compare_access(struct meta_db *newer, struct meta_db *backup,
+                          struct buf *out, struct err *err);
 
 #endif

@@ -25,20 +25,20 @@
 #include "meta/meta_groups.h"
 #include "meta/raft/raft_snapshot.h"
 #include "meta/read/meta_internal.h"
+#include "meta/restore/access_source.h"
+#include "meta/restore/access_take.h"
 #include "meta/restore/backup_root.h"
-#include "meta/restore/edits.h"
 #include "meta/restore/first_log.h"
 #include "meta/restore/going_back.h"
 #include "meta/restore/lost_revocations.h"
 #include "meta/restore/meta_aside.h"
 #include "meta/restore/owners.h"
-#include "meta/restore/renames.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/restore_rules.h"
-#include "meta/restore/revoked.h"
 #include "meta/restore/source.h"
 #include "meta/restore/survey.h"
 #include "meta/restore/window.h"
+#include "meta/tables/history/command_backup.h"
 #include "meta/tables/history/meta_last_backup.h"
 #include "meta/tables/history/meta_timeline.h"
 
@@ -202,7 +202,8 @@ struct making {
     uint64_t next_changes[META_PARTITIONS_MAX];
     bool has_later; /* as in struct era_start */
     struct undone undone;
-    struct edits kept;
+    enum access_origin access;
+    bool has_later_root; /* the root key is not that of the backup */
 };
 
 /* Also brings the database to the present format. */
@@ -252,7 +253,7 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
         .as_of_ms = m->as_of_ms[partition],
         .now_ms = clock_real_ms(),
         .undone = &m->undone,
-        .kept = &m->kept,
+        .access = m->access,
         .server = r->member ? r->server : 0,
         .recovered = !is_backup(r),
         .has_later = m->has_later,
@@ -277,6 +278,13 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
     }
     if (rc == 0 && is_backup(r)) {
         rc = meta_last_backup_restored(&db, start.as_of_ms, err);
+    }
+    /* The store is about to give up the key that this backup needs. */
+    if (rc == 0 && is_backup(r) && partition == 0 && m->has_later_root) {
+        rc = sql_run(&db, err,
+                     SQL("INSERT OR REPLACE INTO spoiled SELECT ?1, entry + 1"
+                         " FROM backup",
+                         U64(META_SPOILED_ROOT_KEY)));
     }
     return finish(&db, rc, err); /* the WAL goes into the file */
 }
@@ -349,8 +357,8 @@ static int fill_from_backup(struct meta_rebuild *r, struct making *m,
                             struct err *err)
 {
     struct meta_backup_info info;
-    int rc = meta_backup_extract(r->from, partition, path, r->keys.roots, &info,
-                                 err);
+    int rc =
+        meta_backup_extract(r->from, partition, path, r->roots, &info, err);
     unsigned has;
 
     if (rc != 0 && rc != ERR_DENIED) {
@@ -575,6 +583,29 @@ static int go_back(const struct meta_rebuild *r, const struct survey *s,
     return rc;
 }
 
+/* Locked versions may need the later master keys, and their buckets need their
+ * access. So the locks come between those two. */
+static int carry_over(const struct meta_rebuild *r, struct making *m,
+                      struct survey *s, struct going_back *g, struct err *err)
+{
+    [[gnu::cleanup(access_source_free)]] struct access_source source;
+    const struct access_task task = {r, &source, s->made, &s->report};
+    int rc = access_source_choose(r, s->made, s->newest, &source, err);
+
+    if (rc != 0 ||
+        (rc = access_take_keys(&task, &m->has_later_root, err)) != 0) {
+        return rc;
+    }
+    if (r->from != NULL && (rc = go_back(r, s, g, err)) != 0) {
+        return rc;
+    }
+    m->has_later = g->kept.added > 0;
+    m->access = source.origin;
+    rc = access_take(&task, err);
+    return rc == 0 ? owners_settle(s->made, r->partitions, &s->report, err)
+                   : rc;
+}
+
 /* ---- the verdict, and the result ---- */
 
 /* @r is the rebuild that reaches furthest. */
@@ -609,7 +640,7 @@ static int survey_all(const struct meta_rebuild *r, struct survey *s,
         buf_printf(
             &s->report,
             "No catalogue here shows what happened after %s. Later "
-            "erasures, removals of users and keys, locks and legal holds "
+            "erasures, locks and legal holds "
             "are undone: repeat them from your own records. Data may have "
             "moved since, so empty no drive until godwit verify has found all "
             "objects.\n",
@@ -649,7 +680,6 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
     struct newest *n = mem_alloc(sizeof *n);
     bool back = r->until_ms != 0;
     struct going_back g = {.is_choice = back, .is_member = r->member};
-    struct renames renames = {.from.count = 0};
     int rc = back ? fill_newest(r, n, err) : 0;
 
     if (!back && r->mirror != NULL) {
@@ -668,23 +698,13 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
         }
     }
     s->newest = back || r->mirror_read ? n->making.dir : NULL;
-    if (rc == 0 && r->from != NULL) {
-        g.window = back ? check_window(r, m, &n->making) : WINDOW_COVERS;
-        rc = go_back(r, s, &g, err);
-        m->has_later = g.kept.added > 0;
-    }
     if (rc == 0) {
-        rc = revoked_carry(r, s->made, s->newest, &renames, &m->kept,
-                           &s->report, err);
+        g.window = back ? check_window(r, m, &n->making) : WINDOW_COVERS;
+        rc = carry_over(r, m, s, &g, err);
     }
     if (rc == 0) {
         rc = survey_all(s->newest != NULL ? &n->rebuild : r, s, err);
     }
-    if (rc == 0) {
-        rc = renames_keep_folders(&renames, s->made, r->arns_of, &s->report,
-                                  err);
-    }
-    renames_free(&renames);
     s->newest = NULL;
     free_newest(n);
     if (rc == 0) {
@@ -703,15 +723,16 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
 
 static int build(struct meta_rebuild *r, struct making *m, struct err *err)
 {
-    struct survey s = {
-        .made = m->dir, .keys = r->keys, .used = m->used, .undone = &m->undone};
+    struct survey s = {.made = m->dir,
+                       .roots = r->roots,
+                       .used = m->used,
+                       .undone = &m->undone};
     int rc;
 
     if (r->until_ms != 0 && r->incomplete) {
         window_admit(r->source, &r->until_ms, &s.report);
     }
     rc = fill(r, m, err);
-    rc = rc == 0 ? owners_settle(m->dir, r->partitions, &s.report, err) : rc;
     s.partitions = r->partitions;
     m->undone =
         (struct undone){.span = r->readings_span, .as_of_ms = r->made_ms};
@@ -760,7 +781,6 @@ int meta_rebuild(struct meta_rebuild *r, struct err *err)
     }
     stage_end();
     undone_free(&m->undone);
-    edits_free(&m->kept);
     free(m->address);
     free(m->dir);
     free(m);

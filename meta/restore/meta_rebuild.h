@@ -7,7 +7,8 @@
  * catalogue gets a new generation number, called its era (meta_era.h), and its
  * log begins with a snapshot. So every other member must fetch a full copy. It
  * also starts with deletion paused (meta/restore/new_era.h), and gets the
- * erasures of the catalogues that it replaces (meta/restore/lost_erasures.h).
+ * erasures of the catalogues that it replaces (meta/restore/lost_erasures.h),
+ * and the access of the newest (meta/restore/access_source.h).
  *
  * Threads: one, with exclusive use of the folder.
  */
@@ -18,35 +19,18 @@
 #include <stdint.h>
 
 #include "meta/backup/meta_backup.h"
-#include "meta/tables/keys/command_secret.h"
 
 struct backup_root;
 struct buf;
 struct err;
-struct meta_master_key;
 struct meta_point;
 struct meta_source;
-
-/* What decrypts secret keys, so that a key is not taken as changed because it
- * was encrypted. @read returns false unless it can do so with @master. */
-struct meta_rebuild_keys {
-    const struct root_keys *roots; /* NULL if there are none */
-    bool (*read)(const struct root_keys *roots,
-                 const struct meta_master_key *master, const char *access_key,
-                 const char *stored, char out[META_STORED_SECRET_MAX + 1]);
-};
+struct root_keys;
 
 /* Gets the times of a version's first and last reading, if it has any. */
 typedef bool (*meta_readings_span_f)(const char *name, const void *attrs,
                                      size_t len, uint64_t *first_ms,
                                      uint64_t *last_ms);
-
-/* How policies name a user or role, as in accounts_arns. Free both. */
-struct meta_arns {
-    char *own, *sessions;
-};
-typedef struct meta_arns (*meta_arns_f)(const char *account, uint64_t epoch,
-                                        const char *row, const char *path);
 
 struct meta_rebuild {
     const char *dir; /* DATA/meta */
@@ -61,6 +45,7 @@ struct meta_rebuild {
     const char *from;
     /* If set, it is read instead of a backup, and @from is only its name. */
     const struct meta_source *source;
+    bool from_mirror; /* the @source is the drives' mirror */
     /* Set this if the drives' mirror may know more than the catalogue in @dir.
      * The store then sets @mirror, whose erasures are carried over, too. */
     bool asks_mirror;
@@ -70,12 +55,12 @@ struct meta_rebuild {
      * fails with ERR_PRECONDITION, after @confirm, where going_back.h says so.
      * With @incomplete, a time before the source's beginning is moved there. */
     uint64_t until_ms;
-    bool incomplete;               /* as in going_back_judge */
-    bool revives_users;            /* see revoked.h */
-    struct meta_rebuild_keys keys; /* its root keys also decrypt the backup */
+    bool incomplete;    /* as in going_back_judge */
+    bool revives_users; /* access comes from the backup too */
+    /* They decrypt the backup, and the server will have them all. May be NULL.
+     */
+    const struct root_keys *roots;
     meta_readings_span_f readings_span;
-    meta_arns_f arns_of;
-    const char *(*built_in_policy)(const char *name); /* provider_narrow.h */
     /* Allows an existing catalogue in @dir to be renamed and replaced. */
     bool replace;
     bool dry_run; /* @confirm will end the rebuild */

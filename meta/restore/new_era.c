@@ -11,7 +11,6 @@
 #include "meta/db/meta_era.h"
 #include "meta/db/query.h"
 #include "meta/format.h"
-#include "meta/restore/edits.h"
 #include "meta/restore/undone.h"
 #include "meta/tables/history/command_doubt.h"
 #include "meta/tables/history/command_timeline.h"
@@ -116,9 +115,12 @@ static int renew_registry(struct meta_apply *a, const struct era_start *s,
     if (rc != 0) {
         return rc;
     }
+    /* The previous release would admit everybody. */
+    const uint32_t format =
+        s->access == ACCESS_IS_UNPROVEN ? format_own() : FORMAT_OLDEST;
     return sql_run(
         a->db, err,
-        SQL("UPDATE server SET format = max(format, ?1)", U64(FORMAT_OLDEST)));
+        SQL("UPDATE server SET format = max(format, ?1)", U64(format)));
 }
 
 static int audit_append(struct meta_apply *a, const struct audit_entry *e,
@@ -160,23 +162,6 @@ static int audit_restore(struct meta_apply *a, const struct era_start *s,
     return audit_append(a, &e, err);
 }
 
-/* The log has lost the changes themselves, and the restore of a later state
- * will need to know of them (edits.h). */
-static int audit_kept(struct meta_apply *a, const struct era_start *s,
-                      struct err *err)
-{
-    struct audit_entry e = {
-        .kind = AUDIT_CHANGE, .time_ms = s->now_ms, .server = s->server};
-    int rc = 0;
-
-    audit_set_text(&e, AUDIT_TEXT_OPERATION, EDITS_KEPT);
-    for (size_t i = 0; i < s->kept->count && rc == 0; i++) {
-        audit_set_text(&e, AUDIT_TEXT_DETAIL, s->kept->subjects[i]);
-        rc = audit_append(a, &e, err);
-    }
-    return rc;
-}
-
 int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
 {
     uint64_t era = skipped(s, ERA_ERA), first = a->state.applied + 1;
@@ -208,7 +193,7 @@ int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
         rc = rc == 0 ? renew_registry(a, s, err) : rc;
         rc = rc == 0 ? undone_record(s->undone, a->db, s->now_ms, err) : rc;
         rc = rc == 0 ? audit_restore(a, s, err) : rc;
-        rc = rc == 0 ? audit_kept(a, s, err) : rc;
+        rc = rc == 0 ? meta_access_origin_write(a->db, s->access, err) : rc;
     }
     return rc == 0 ? meta_era_set(a->db->sqlite, era, err) : rc;
 }

@@ -15,7 +15,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct edits;
+#include "meta/tables/history/meta_access_origin.h"
+
 struct err;
 struct meta_apply;
 struct meta_db;
@@ -48,11 +49,11 @@ struct era_start {
     uint64_t as_of_ms; /* the database has the changes up to this time */
     uint64_t now_ms;
     const struct undone *undone;
-    const struct edits *kept; /* the later restrictions that stay */
+    enum access_origin access;
     uint32_t server;
     bool recovered;
-    bool has_later;    /* versions from after @as_of_ms were carried over */
-    bool supersedes;   /* it is meant to have all that earlier eras had */
+    bool has_later;  /* versions from after @as_of_ms were carried over */
+    bool supersedes; /* it is meant to have all that earlier eras had */
 };
 
 /* Begins the new era in the open transaction of @apply. The first partition

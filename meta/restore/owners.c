@@ -6,7 +6,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/apply/apply_step.h"
-#include "meta/meta_groups.h"
 #include "meta/restore/survivor.h"
 #include "meta/tables/users/command_user.h"
 
@@ -30,7 +29,7 @@ static int remove_setting(struct step *s, uint64_t id,
     return rc == 0 ? version_config_put(s, id, kind, NULL, 0) : rc;
 }
 
-static int give_to_root(struct step *s, uint64_t id)
+int owners_give_to_root(struct step *s, uint64_t id)
 {
     static const enum meta_config_kind kinds[] = {
         META_CONFIG_POLICY,  META_CONFIG_ACL,          META_CONFIG_LIFECYCLE,
@@ -81,7 +80,7 @@ static int settle_bucket(struct survivor *first, struct survivor *others,
                "The bucket %.*s goes to root, because it had two owners. It "
                "loses the settings that grant, send or delete anything.\n",
                (int)c.bucket.len, (const char *)c.bucket.p);
-    return give_to_root(&s, column_u64(row, 0));
+    return owners_give_to_root(&s, column_u64(row, 0));
 }
 
 static int settle_buckets(const char *made, struct survivor *others,
@@ -89,7 +88,7 @@ static int settle_buckets(const char *made, struct survivor *others,
 {
     struct survivor first;
     struct query q;
-    int rc = survivor_edit(&first, made, err);
+    int rc = survivor_edit(&first, made, 0, err);
 
     if (rc != 0) {
         return rc;
@@ -118,10 +117,8 @@ int owners_settle(const char *made, unsigned partitions, struct buf *report,
     }
     others = mem_calloc(partitions - 1, sizeof *others);
     while (rc == 0 && count + 1 < partitions) {
-        char *dir = meta_partition_dir(made, count + 1);
-        rc = survivor_open(&others[count], dir, count + 1, NULL, err);
+        rc = survivor_open_in(&others[count], made, count + 1, err);
         count += rc == 0;
-        free(dir);
     }
     rc = rc == 0 ? settle_buckets(made, others, count, report, err) : rc;
     while (count > 0) {

@@ -12,8 +12,14 @@
 #ifndef GODWIT_META_RESTORE_OWNERS_H
 #define GODWIT_META_RESTORE_OWNERS_H
 
+#include <stdint.h>
+
 struct buf;
 struct err;
+struct step;
+
+/* Does that to the bucket @id, whose name is in the command of @s. */
+int owners_give_to_root(struct step *s, uint64_t id);
 
 /* Changes the new catalogue in the folder @made, and appends a line to @report
  * for each such bucket. */

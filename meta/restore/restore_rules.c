@@ -20,38 +20,25 @@ static const struct restore_rule rules[CHANGE_KINDS] = {
          {KEPT, REFUSED, KEPT, UNDONE}},
     [CHANGE_LOCKED_BUCKET] =
         {"New buckets with Object Lock or a Godwit policy, but without their "
-         "permissions and their replication",
+         "replication",
          {KEPT, KEPT, KEPT, UNDONE}},
-    [CHANGE_MASTER_KEY] = {"New master keys", {KEPT, KEPT, KEPT, UNDONE}},
+    [CHANGE_MASTER_KEY] = {"New master keys, and rotations of the root key",
+                           {KEPT, KEPT, KEPT, UNDONE}},
     [CHANGE_DESTINATION] = {"The record of the stores to which a bucket has "
                             "replicated, which the receipts of erasures need",
                             {KEPT, KEPT, KEPT, UNDONE}},
     [CHANGE_REVOCATION] =
         {"Removals of users, groups, memberships and access keys",
          {KEPT, KEPT, UNDONE, KEPT}},
-    [CHANGE_USER_TERMS] =
-        {"New names, secrets and policies of users, groups and access keys, "
-         "unless the change only grants more",
-         {KEPT, KEPT, UNDONE, UNDONE}},
-    [CHANGE_DEVICE_REVOKED] = {"Revocations of devices",
-                               {KEPT, KEPT, UNDONE, UNDONE}},
-    [CHANGE_BUCKET_ACCESS] = {"Restrictions of access by bucket policies, ACLs "
-                              "and public access blocks",
-                              {KEPT, KEPT, UNDONE, UNDONE}},
-    [CHANGE_PROVIDER] =
-        {"Removals and restrictions of identity providers, and sign-outs",
-         {KEPT, KEPT, UNDONE, UNDONE}},
-    [CHANGE_CODE_USED] =
-        {"Uses and revocations of enrolment codes and join tokens",
-         {KEPT, KEPT, UNDONE, UNDONE}},
+    [CHANGE_ACCESS] = {"All other changes of [access](#withdrawn-access), "
+                       "whether they grant or restrict",
+                       {KEPT, KEPT, UNDONE, UNDONE}},
     [CHANGE_OBJECT] = {"Writes and deletions of objects and buckets, except "
                        "for erasures and for what a lock protects",
                        {UNDONE, UNDONE, UNDONE, UNDONE}},
-    [CHANGE_GRANT] = {"New users, keys, memberships, devices and grants",
-                      {UNDONE, UNDONE, UNDONE, UNDONE}},
     [CHANGE_SETTING] =
-        {"Settings that this table does not name elsewhere, such as ownership, "
-         "rules, devices' rights, remotes, event targets and limits",
+        {"Settings that this table does not name elsewhere, such as lifecycle "
+         "rules, remotes, event targets and limits",
          {UNDONE, UNDONE, UNDONE, UNDONE}},
     [CHANGE_FETCH] = {"Requests for recordings that devices keep, and the "
                       "cancellations of those requests",

@@ -12,21 +12,16 @@
 
 /* The kinds of change after the backup, and the files that keep them. */
 enum restore_change {
-    CHANGE_ERASURE,        /* lost_erasures.h */
-    CHANGE_VERSION_LOCK,   /* going_back.h */
-    CHANGE_BUCKET_LOCK,    /* carry.h */
-    CHANGE_LOCKED_BUCKET,  /* carry.h */
-    CHANGE_MASTER_KEY,     /* carry.h */
-    CHANGE_DESTINATION,    /* carry.h */
-    CHANGE_REVOCATION,     /* revoked.h, or lost_revocations.h in a rejoin */
-    CHANGE_USER_TERMS,     /* revoked.h */
-    CHANGE_DEVICE_REVOKED, /* revoked.h */
-    CHANGE_BUCKET_ACCESS,  /* withdrawn.h */
-    CHANGE_PROVIDER,       /* withdrawn.h */
-    CHANGE_CODE_USED,      /* withdrawn.h */
+    CHANGE_ERASURE,       /* lost_erasures.h */
+    CHANGE_VERSION_LOCK,  /* going_back.h */
+    CHANGE_BUCKET_LOCK,   /* carry.h */
+    CHANGE_LOCKED_BUCKET, /* carry.h */
+    CHANGE_MASTER_KEY,    /* carry.h and access_take.h */
+    CHANGE_DESTINATION,   /* carry.h */
+    CHANGE_REVOCATION,    /* access_take.h, or lost_revocations.h in a rejoin */
+    CHANGE_ACCESS,        /* access_take.h */
     /* Nothing keeps these. losses.h reports them. */
     CHANGE_OBJECT,
-    CHANGE_GRANT,
     CHANGE_SETTING,
     CHANGE_FETCH,
     CHANGE_HARDWARE,

@@ -161,7 +161,7 @@ static void report(struct survey *s, const struct visit *v)
     buf_free(&lines);
 }
 
-/* The new catalogue has got locked versions and removals from the newest
+/* The new catalogue has got locked versions from the newest
  * survivor. Compared with an older one, these would look like changes that the
  * restore undoes. So the losses are only listed for the newest. */
 static bool is_superseded(const struct survey *s, const char *dir)
@@ -181,7 +181,7 @@ static void add(struct survey *s, const char *dir, const char *name)
                       .name = name,
                       .lost = lost_add_catalogue(&s->erasures),
                       .is_superseded = is_superseded(s, dir),
-                      .losses.keys = s->keys};
+                      .losses.roots = s->roots};
 
     for (unsigned i = 0; i < s->partitions && !v.foreign; i++) {
         visit_partition(s, &v, i);

@@ -18,7 +18,7 @@ struct survey {
     const char *made;
     const char *newest; /* the folder for survey_add_newest, or NULL */
     unsigned partitions;
-    struct meta_rebuild_keys keys;
+    const struct root_keys *roots;
     /* The results, which start zeroed: */
     struct era_used *used; /* the caller's, one for each partition */
     struct undone *undone; /* the caller's */

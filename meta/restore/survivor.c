@@ -78,12 +78,21 @@ int survivor_open(struct survivor *s, const char *dir, unsigned partition,
     return rc;
 }
 
-int survivor_edit(struct survivor *s, const char *top, struct err *err)
+int survivor_open_in(struct survivor *s, const char *top, unsigned partition,
+                     struct err *err)
 {
-    char *dir = meta_partition_dir(top, 0);
-    int rc = survivor_open(s, dir, 0, NULL, err);
+    char *dir = meta_partition_dir(top, partition);
+    int rc = survivor_open(s, dir, partition, NULL, err);
 
     free(dir);
+    return rc;
+}
+
+int survivor_edit(struct survivor *s, const char *top, unsigned partition,
+                  struct err *err)
+{
+    int rc = survivor_open_in(s, top, partition, err);
+
     /* survivor_open may have left a transaction open. */
     if (rc != 0 || !sqlite3_get_autocommit(s->db.sqlite)) {
         return rc;
@@ -142,6 +151,35 @@ int survivor_join(struct meta_db *from, const char *select, struct meta_db *in,
     return query_close(&rows) != 0 ? rows.status : rc;
 }
 
+int survivor_copy(struct survivor *from, struct survivor *to, const char *table,
+                  const char *where, struct err *err)
+{
+    char *remove = mem_printf("DELETE FROM %s WHERE %s", table, where);
+    char *select = mem_printf("SELECT 0, * FROM %s WHERE %s", table, where);
+    struct query q = sql_open_once(&from->db, err, select);
+    struct buf insert = {};
+
+    buf_printf(&insert, "INSERT INTO %s VALUES (?", table);
+    for (int i = 2; q.status == 0 && i < sqlite3_column_count(q.row); i++) {
+        buf_str(&insert, ", ?");
+    }
+    buf_char(&insert, ')');
+    int rc = query_close(&q);
+    if (rc == 0) {
+        q = sql_open_once(&to->db, err, remove);
+        query_next(&q);
+        rc = query_close(&q);
+    }
+    if (rc == 0) {
+        rc = survivor_join(&from->db, select, &to->db,
+                           (const char *)insert.data, NULL, NULL, err);
+    }
+    buf_free(&insert);
+    free(select);
+    free(remove);
+    return rc;
+}
+
 bool survivor_count(void *count, sqlite3_stmt *row)
 {
     (void)row;
@@ -198,26 +236,16 @@ bool survivor_continues(struct survivor *s, struct meta_db *other)
                   META_SQL_PASSED);
 }
 
-static int open_partition(struct survivor *s, const char *top,
-                          unsigned partition)
-{
-    char *dir = meta_partition_dir(top, partition);
-    int rc = survivor_open(s, dir, partition, NULL, NULL);
-
-    free(dir);
-    return rc;
-}
-
 bool survivor_includes(const char *top, const char *other, unsigned partitions)
 {
     bool includes = true;
 
     for (unsigned i = 0; i < partitions && includes; i++) {
         struct survivor one, two;
-        if (open_partition(&one, top, i) != 0) {
+        if (survivor_open_in(&one, top, i, NULL) != 0) {
             return false;
         }
-        includes = open_partition(&two, other, i) == 0;
+        includes = survivor_open_in(&two, other, i, NULL) == 0;
         if (includes) {
             includes = survivor_continues(&one, &two.db);
             survivor_close(&two);

@@ -24,9 +24,13 @@ struct survivor {
  * that is NULL. */
 int survivor_open(struct survivor *s, const char *dir, unsigned partition,
                   const char *older, struct err *err);
-/* Opens the first partition of the new catalogue in @top, in a transaction that
- * the caller may commit. */
-int survivor_edit(struct survivor *s, const char *top, struct err *err);
+/* The same for the catalogue whose top folder is @top. */
+int survivor_open_in(struct survivor *s, const char *top, unsigned partition,
+                     struct err *err);
+/* Opens @partition of the new catalogue in @top, in a transaction that the
+ * caller may commit. */
+int survivor_edit(struct survivor *s, const char *top, unsigned partition,
+                  struct err *err);
 /* Commits, and ends the use of the database. On a full disk a commit succeeds
  * in memory alone, so this returns ERR_FULL then. Call survivor_close too. */
 int survivor_finish(struct survivor *s, struct err *err);
@@ -70,6 +74,10 @@ int survivor_join(struct meta_db *from, const char *select, struct meta_db *in,
                   const char *probe,
                   bool (*found)(void *arg, sqlite3_stmt *row), void *arg,
                   struct err *err);
+/* Replaces the rows of @table in @to for which the SQL @where holds by those in
+ * @from. */
+int survivor_copy(struct survivor *from, struct survivor *to, const char *table,
+                  const char *where, struct err *err);
 /* A @found that adds 1 to the u64 at @count. */
 bool survivor_count(void *count, sqlite3_stmt *row);
 

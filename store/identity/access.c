@@ -21,6 +21,7 @@
 #include "fleet/agent_needs.h"
 #include "meta/propose.h"
 #include "meta/tables/devices/meta_device.h"
+#include "meta/tables/history/meta_access_origin.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_user.h"
 #include "meta/tables/users/user_row.h"
@@ -72,7 +73,8 @@ struct access {
     char first_name[META_ACCESS_KEY_MAX + 1]; /* of root, until ... */
     char root_name[META_USER_MAX + 1];        /* ... the catalogue has one */
     atomic_bool root_named;                   /* it has, and root has it */
-    atomic_ullong looked; /* 1 + the revision of a catalogue without one */
+    atomic_ullong looked;  /* 1 + the revision of a catalogue without one */
+    atomic_ullong open_at; /* 1 + a revision that is known to admit everybody */
     atomic_bool root_has_terms; /* a configured key of root has a row */
     atomic_ullong root_version; /* that of @root */
     pthread_mutex_t mutex;      /* guards: */
@@ -430,6 +432,30 @@ void access_keep_root(const struct store *store)
 }
 
 /* ---- who is no root ---- */
+
+int access_admit_others(const struct store *store, struct err *err)
+{
+    const uint64_t revision = meta_access_revision(store->meta);
+    enum access_origin origin;
+
+    if (atomic_load(&store->access->open_at) == revision + 1) {
+        return 0;
+    }
+    if (!atomic_load(&store->ready)) {
+        return err_set(err, ERR_UNAVAILABLE, "the server is starting");
+    }
+    const int rc = meta_access_origin(store->meta, &origin, err);
+    if (rc != 0) {
+        return rc;
+    }
+    if (origin == ACCESS_IS_UNPROVEN) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the store was restored, and admits only root until an "
+                       "operator runs godwit catalogue resume");
+    }
+    atomic_store(&store->access->open_at, revision + 1);
+    return 0;
+}
 
 /* What policies know as aws:PrincipalTag/KEY, whatever the case of KEY. */
 static void take_tags(const struct iam_record *record, struct access_user *u)

@@ -103,8 +103,3 @@ const char *ready_policies_find(const char *name)
 {
     return ready_policies_find_as(false, name);
 }
-
-const char *ready_policies_built_in(const char *name)
-{
-    return ready_policies_built_in_as(false, name);
-}

@@ -15,14 +15,13 @@
 const char *ready_policies_name(size_t i);
 /* Returns Godwit's document of the policy @name, or NULL if there is none. */
 const char *ready_policies_find(const char *name);
-/* The same, but it first tries @name as the name of one of AWS's policies. */
-const char *ready_policies_built_in(const char *name);
 
 /* Returns the policy @name as MinIO writes it, or NULL if there is none or if
  * Godwit's own has the same meaning. */
 const char *ready_policies_of_minio(const char *name);
-/* Like ready_policies_find and ready_policies_built_in. With @as_minio, they
- * prefer the translation of MinIO's policy (minio_policy.h). */
+/* Like ready_policies_find, but the second first tries @name as the name of one
+ * of AWS's policies. With @as_minio, they prefer the translation of MinIO's
+ * policy (minio_policy.h). */
 const char *ready_policies_find_as(bool as_minio, const char *name);
 const char *ready_policies_built_in_as(bool as_minio, const char *name);
 

@@ -201,18 +201,3 @@ bool secret_is_readable(struct store *store, const char *stored)
            (parse(stored, &s) &&
             master_keys_is_readable(store, MASTER_S3, s.number));
 }
-
-bool secret_read_offline(const struct root_keys *roots,
-                         const struct meta_master_key *master,
-                         const char *access_key, const char *stored,
-                         char out[META_STORED_SECRET_MAX + 1])
-{
-    uint8_t key[MASTER_KEY];
-    struct sealed s;
-
-    return parse(stored, &s) && s.number == master->number &&
-           strcmp(master->name, MASTER_S3) == 0 &&
-           master_key_derive_row(roots, master,
-                                 kinds[META_SECRET_OF_KEY].purpose, key) &&
-           open_with(key, access_key, s.bytes, s.len, out, NULL) == 0;
-}

@@ -24,8 +24,6 @@
 
 struct buf;
 struct err;
-struct meta_master_key;
-struct root_keys;
 struct store;
 
 /* The size of a sealed secret of @len bytes. */
@@ -69,12 +67,5 @@ bool secret_is_encrypted(const char *stored);
 /* Returns true unless @stored needs a master key that this server cannot
  * decrypt. */
 bool secret_is_readable(struct store *store, const char *stored);
-
-/* Decrypts the secret key of @access_key without a running store. Returns false
- * unless @master is the right master key, and one of @roots wraps it. */
-bool secret_read_offline(const struct root_keys *roots,
-                         const struct meta_master_key *master,
-                         const char *access_key, const char *stored,
-                         char out[META_STORED_SECRET_MAX + 1]);
 
 #endif

@@ -20,12 +20,8 @@
 #include "meta/restore/meta_rebuild.h"
 #include "object/drives.h"
 #include "store/documents/s3_attrs.h"
-#include "store/identity/access.h"
-#include "store/identity/accounts.h"
-#include "store/identity/ready_policies.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/root_source.h"
-#include "store/keys/secret.h"
 #include "store/open/drive_set.h"
 #include "store/open/folders.h"
 #include "store/open/from_drives.h"
@@ -195,6 +191,24 @@ static int keep_root(const struct stopped *s, const struct root_keys *used,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* Adds the keys that keep_root will leave in DATA/master.key. With those, the
+ * restore can keep a rotation that followed the backup. */
+static void add_stored_roots(const struct stopped *s, struct root_keys *roots)
+{
+    char *path = mem_printf("%s/master.key", s->options.data);
+    struct root_keys own;
+
+    /* keep_root reports a file that cannot be read. */
+    if (root_keys_load(path, NULL, &own, NULL) == 0) {
+        regain_present_root(s->store, &own);
+        for (size_t i = 0; i < own.count; i++) {
+            root_keys_add(roots, own.key[i]);
+        }
+    }
+    mem_wipe(&own, sizeof own);
+    free(path);
+}
+
 int store_catalogue_backup(const struct server_options *o, const char *output,
                            struct meta_backup_info *info, struct err *err)
 {
@@ -240,9 +254,12 @@ static int restore(struct stopped *s, struct meta_rebuild *r, struct err *err)
         rc = read_roots(s, &roots, err); /* a passphrase needs the cluster */
     }
     if (rc == 0) {
-        r->keys = (struct meta_rebuild_keys){&roots, secret_read_offline};
+        struct root_keys all = roots;
+        add_stored_roots(s, &all);
+        r->roots = &all;
         rc = from_drives_beside(s->store, r, err);
-        r->keys.roots = NULL;
+        r->roots = NULL;
+        mem_wipe(&all, sizeof all);
         s->store->partitions = r->partitions;
     }
     if (rc == 0) {
@@ -315,16 +332,6 @@ static bool readings_span(const char *name, const void *attrs, size_t len,
     return has;
 }
 
-static struct meta_arns arns_of(const char *account, uint64_t epoch,
-                                const char *row, const char *path)
-{
-    char owner[OWNER_NAME_SIZE], arn[ACCESS_ARN_MAX], sessions[ACCESS_ARN_MAX];
-
-    owner_name(account, epoch, owner);
-    accounts_arns(owner, row, path, arn, sessions);
-    return (struct meta_arns){mem_strdup(arn), mem_strdup(sessions)};
-}
-
 /* @others is NULL unless the catalogue comes from the drives. */
 int store_catalogue_from_drives(const struct server_options *o,
                                 const struct config_list *others,
@@ -337,8 +344,6 @@ int store_catalogue_from_drives(const struct server_options *o,
     r->dir = s.dir;
     r->server = s.server != 0 ? s.server : 1;
     r->member = s.server != 0;
-    r->arns_of = arns_of;
-    r->built_in_policy = ready_policies_built_in;
     r->readings_span = readings_span;
     r->partitions = s.known ? s.store->partitions : 0;
     r->seen = seen =

@@ -15,7 +15,6 @@
 #include "meta/restore/meta_rebuild.h"
 #include "object/drives.h"
 #include "store/keys/root_source.h"
-#include "store/keys/secret.h"
 #include "store/mirror/census.h"
 #include "store/mirror/data_files.h"
 #include "store/mirror/mirror_reader.h"
@@ -268,7 +267,8 @@ int from_drives_rebuild(struct store *store, bool known,
         data_files_keys(&s.files, &s.keys);
         r->from = "the mirror";
         r->source = mirror_reader_source(found);
-        r->keys = (struct meta_rebuild_keys){&s.keys, secret_read_offline};
+        r->from_mirror = true;
+        r->roots = &s.keys;
         s.found = found;
         r->confirm = judge_and_confirm;
         r->prepare = unpack;
@@ -276,7 +276,7 @@ int from_drives_rebuild(struct store *store, bool known,
         r->arg = &s;
         rc = meta_rebuild(r, err);
         r->source = NULL;
-        r->keys.roots = NULL;
+        r->roots = NULL;
         r->confirm = s.confirm;
         r->prepare = NULL;
         r->servers = NULL;

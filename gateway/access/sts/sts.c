@@ -455,7 +455,8 @@ void sts_post(struct request *r)
     struct err err = {{0}};
     enum s3_error e = read_form(r, &f, &err);
 
-    if (f.action >= STS_WEB_IDENTITY || s3_authenticate_sts(r, "sts")) {
+    if (f.action >= STS_WEB_IDENTITY ? s3_admit_others(r)
+                                     : s3_authenticate_sts(r, "sts")) {
         if (e != S3_OK) {
             reply_error(r, e, "%s", err.text);
         } else {

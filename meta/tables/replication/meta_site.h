@@ -15,6 +15,10 @@ struct err;
 struct meta;
 struct meta_db;
 
+/* A site signs its requests to the other sites with an access key that consists
+ * of this prefix and the site's id. */
+#define SITE_KEY_PREFIX "GODWITSITE"
+
 /* Reads the items that the catalogue stores for synchronizing users, buckets
  * and settings with other sites (command_site.h). */
 int meta_site_items(struct meta *m, struct site_items *out, struct err *err);

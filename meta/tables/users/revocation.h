@@ -14,9 +14,8 @@
  * (command_account.h).
  *
  * It takes a ledger because absence cannot tell a revoked key from a new one.
- * The price is that a restore cannot undo a mistaken godwit user rm. A first
- * join does not assume that equal names mean the same account, because accounts
- * and their groups have no random id.
+ * A first join does not assume that equal names mean the same account, because
+ * accounts and their groups have no random id.
  *
  * Threads: any; the functions that take a database, as its connection.
  */
@@ -43,7 +42,7 @@ enum revocation_topic {
      * rename revokes the old name, and only a removal revokes this too. */
     REVOCATION_OF_ID,
     REVOCATION_OF_IMPORT,  /* gateway/access/users/removed_imports.h */
-    REVOCATION_OF_REVIVAL, /* meta/restore/access_copy.h */
+    REVOCATION_OF_REVIVAL, /* only releases up to 0.8.0 wrote it */
 };
 
 struct revocation_name {

@@ -32,7 +32,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/tables/replication/command_site.h"
+#include "meta/tables/replication/meta_site.h"
 
 struct err;
 struct meta_bucket;
@@ -45,9 +45,6 @@ struct store;
 #define SITES_MAX 3
 #define SITE_ID_TEXT 17
 #define SITE_CLUSTER_TEXT 33
-/* A site signs its requests to the other sites with an access key that consists
- * of this prefix and the site's id. */
-#define SITE_KEY_PREFIX "GODWITSITE"
 /* The remote that connects to a site is named with this prefix, followed by the
  * site's id. */
 #define SITE_REMOTE_PREFIX "site-"

@@ -4,11 +4,12 @@ Method: single servers, whose key is rotated between a backup and its restore.
 """
 import os
 import pathlib
+import shutil
 import subprocess
 
 from botocore.credentials import Credentials
 
-from rig.access.revoking import add_user, keys_of
+from rig.access.revoking import add_user, answer, keys_of
 from rig.access.signin import Session, signed_sts, with_photos
 from rig.remotes.link_ends import restore
 from rig.server import GODWIT, environment, run_godwit
@@ -27,7 +28,7 @@ def opens(path, folder, *options):
     return run_godwit("catalogue", "restore", "--data", str(folder), "--from", str(path), *options).returncode == 0
 
 
-def test_a_key_that_a_restore_brings_back_stays_retired(make_server, tmp_path):
+def test_a_rotation_stays_unless_its_key_is_lost(make_server, tmp_path):
     def new_session():
         return Session(s.raw(), signed_sts(s.raw(), Credentials(*keys_of("/ann")), "GetSessionToken"))
 
@@ -44,6 +45,18 @@ def test_a_key_that_a_restore_brings_back_stays_retired(make_server, tmp_path):
     assert "root key" not in restore(s, tmp_path / "first").stdout and works(ended)
     old.write_text(key_file(s).read_text())
     s.cli("kms", "root", "rotate")
+    s.cli("kms", "rotate", "s3")
+    add_user(s, "/ben")
+    later = key_file(s).read_text().split()[0]
+    assert "kms root rotate" not in restore(s, tmp_path / "first", how=["--master-key", str(old)]).stdout
+    assert not works(ended) and answer(s, keys_of("/ben"), bucket="photos") == "OK"
+    eventually(lambda: key_file(s).read_text().split() == [later])
+    eventually(lambda: b"backup-needed" in s.cli("status", "--json", check=False).stdout)
+
+    s.stop()
+    key_file(s).write_text(old.read_text())
+    for mirror in list(pathlib.Path(s.data).rglob("catalogue")):
+        shutil.rmtree(mirror)
     # The second time, the catalogue that saw the rotation is gone.
     for _ in range(2):
         assert "kms root rotate" in restore(s, tmp_path / "first", how=["--master-key", str(old)]).stdout

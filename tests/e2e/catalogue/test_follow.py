@@ -134,7 +134,7 @@ def test_going_back_undoes_a_deletion_and_keeps_later_locks(followed, far, tmp):
     assert "under retention or legal hold: 2" in said
     assert not [name for name in os.listdir(s.data) if name.startswith("meta")]
     said = restore(s.data, far, *key, "--until", before)
-    assert "listed again: 9" in said and "stay removed: 1 (ann)" in said
+    assert "listed again: 9" in said and "only the backup has: 1 (ann)" in said
     assert "keep a later retention or legal hold: 2" in said
     start_again(s, tmp)
     assert_has(s, bodies)
@@ -222,8 +222,8 @@ def test_the_report_goes_by_the_newest_catalogue(followed, far):
     s.stop()
     far.start()
     said = restore(s.data, far, "--until", before, "--dry-run")
-    assert "under retention or legal hold: 1" in said and "stay removed: 1 (ann)" in said
-    assert said.count("listed again") == 1 and "freed" not in said and "new users" not in said
+    assert "under retention or legal hold: 1" in said and "only the backup has: 1 (ann)" in said
+    assert said.count("listed again") == 1 and "freed" not in said and "only the newer" not in said
 
 
 def test_going_back_says_when_the_data_is_gone(followed, far):

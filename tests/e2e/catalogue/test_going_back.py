@@ -168,7 +168,7 @@ def test_a_bucket_that_was_made_anew_keeps_its_locks_and_stays_private(make, par
     version = s3.put_object(Bucket="twice", Key="record", Body=bodies["record"],
                             ServerSideEncryption="AES256", **FAR)["VersionId"]
     said = restore(s)
-    assert "the old and the new one did: 1\n" in said and "lost" not in said, said
+    assert "come back private: 1 (twice)" in said and "lost" not in said, said
     assert_has(s.start(), bodies, "twice")
     assert json.loads(s.cli("bucket", "show", "twice", "--json").stdout)["public_read"] == "off"
     with pytest.raises(s3.exceptions.ClientError, match="AccessDenied"):
@@ -185,7 +185,7 @@ def test_a_bucket_that_had_two_owners_goes_to_root(make):
     alice.delete_bucket(Bucket="twice")
     bob.create_bucket(Bucket="twice", ObjectLockEnabledForBucket=True)
     bob.put_object(Bucket="twice", Key="record", Body=b"private", **FAR)
-    assert "they had two owners: 1\n" in restore(s)
+    assert "their owner has changed: 1 (twice)" in restore(s)
     assert_has(s.start(), {"record": b"private"}, "twice")
     with pytest.raises(alice.exceptions.ClientError, match="AccessDenied"):
         alice.get_object(Bucket="twice", Key="record")

@@ -252,8 +252,8 @@ def test_it_says_what_it_undoes_before_it_acts(partitioned):
     before = sorted(os.listdir(s.data)), sorted(os.listdir(s.data + "/meta"))
     said = restore(s, "--dry-run")
     for line in (f"applied again at the start: 1 (number {number})",
-                 "stay removed: 1 (eve)", "stay removed: 1 (EVEKEY)",
-                 "work again: 1 (payroll)", "settings back: 1 (bkt)",
+                 "only the backup has: 1 (eve)", "only the backup has: 1 (EVEKEY)",
+                 "disabled or enabled: 1 (payroll)", "settings back: 1 (bkt)",
                  "keep a later retention or legal hold: 2\n",
                  "new versions that are lost: 2\n"):
         assert line in said, said
@@ -264,7 +264,7 @@ def test_it_says_what_it_undoes_before_it_acts(partitioned):
     assert restore(s, "--force").startswith(said.split("nothing was")[0])
 
 
-def test_it_names_the_rights_that_come_back(tmp):
+def test_it_names_the_rights_that_differ(tmp):
     with edge_device.tls_server() as s:
         def cli(*words):
             return s.cli(*words, "--ca", s.tls_ca)
@@ -291,39 +291,21 @@ def test_it_names_the_rights_that_come_back(tmp):
         s.stop()
         said = run_godwit("catalogue", "restore", "--data", s.data, "--from", f"{tmp}/backup",
                           "--dry-run").stdout
-    for line in ("later settings: 1 (col)", "old rights back: 1 (dev)", "used or cancelled: 2 (dev, cams)",
-                 "event targets that are as before: 1 (hook)", "limits that are lost or as before: 1",
-                 "audit settings that are as before", "Object ACLs that keep later restrictions: 1"):
+    for line in ("policies that have changed: 1 (col)", "  devices that have changed: 1 (dev)",
+                 "groups of devices that have changed: 1 (cams)", "whose users have changed: 1 (hook)",
+                 "limits that are lost or as before: 1", "audit settings that are as before",
+                 "Versions that keep a later ACL: 1 (bkt/public)"):
         assert line in said, said
 
 
-def test_it_names_the_devices_and_groups_whose_policy_is_undone(tmp_path):
-    backup, policy = tmp_path / "backup", tmp_path / "policy"
-    policy.write_text('{"rate": 1000000}')
-    with edge_device.tls_server() as s:
-        def cli(*words):
-            return s.cli(*words, "--ca", s.tls_ca)
-
-        cli("mb", "bkt")
-        for verb, name in ("enroll", "dev"), ("enroll", "same"), ("group", "cams"), ("group", "unchanged"):
-            cli("edge", verb, name, "--bucket", "bkt", "--seal", "cluster")
-        cli("catalogue", "backup", "--output", backup)
-        cli("edge", "policy", "dev", "--set", policy)
-        cli("edge", "policy", "--group", "cams", "--set", policy)
-        s.stop()
-        said = run_godwit("catalogue", "restore", "--data", s.data, "--from", backup, "--dry-run").stdout
-    assert "devices that get their old policy or settings back: 1 (dev)" in said
-    assert "groups of devices that are lost or as before: 1 (cams)" in said
-
-
-def test_the_log_tells_what_a_lost_database_had(store):
+def test_the_mirror_tells_what_a_lost_database_had(store):
     store.cli("user", "add", "eve")
     back_up(store)
     store.cli("user", "remove", "eve")
     store.kill9()
     for name in ("catalogue.db", "catalogue.db-wal"):
         os.remove(f"{store.data}/meta/{name}")
-    assert "stay removed: 1 (eve)" in restore(store)
+    assert "only the backup has: 1 (eve)" in restore(store)
 
 
 def test_erasures_are_applied_again(partitioned):

@@ -121,7 +121,7 @@ def test_a_restore_names_lost_log_lines_and_new_devices(world):
                               Key=f"fleet/app/20200304T093000Z-{0:033}.jsonl")
     store.stop()
     said = store.cli("catalogue", "restore", "--from", backup, "--force", "--data", store.data)
-    assert (f"must be enrolled again: 1 ({world.devices[0].name})".encode()
+    assert (f"devices that have changed: 1 ({world.devices[0].name})".encode()
             in said.stdout + said.stderr)
     store.start()
     assert readings(world, "--until", "2020-03-04T09:00:00Z") == (0, [])

@@ -11,7 +11,6 @@ from model.machines import iam_policy, refusal, succeeded
 from model.rules import Fault, Rule, begin, need, observe, prepare, step, subject_of, wait_for
 from model.subjects.drives import all_drives, claims_all_shards, replace_in_turn
 from model.subjects.locks import unlock_and_delete
-from model.subjects.rights import call_iam
 from model.subjects.servers import remove_old_catalogues
 from model.subjects.views import PROBES
 from model.world import drive_folders, start_together
@@ -96,7 +95,7 @@ def some_commands_end_the_mirrors_history(w, server, command):
 
 
 def go_back(ledger, then):
-    """The operator gives up the changes since the backup, but no erasure, no lock, and no revocation."""
+    """The operator gives up the changes since the backup, but no erasure, no lock, and no change of access."""
     for version, old in zip(ledger.versions, then.versions):
         stays, may_stay = version.fate is Fate.KEPT, version.fate in (Fate.KEPT, Fate.OPEN)
         version.held = old.held or may_stay and version.held
@@ -112,7 +111,6 @@ def go_back(ledger, then):
     for cancelled in [erasure for erasure in then.erasures if erasure.number not in known]:
         for old in cancelled.covers:
             ledger.versions[then.versions.index(old)].fate = Fate.OPEN
-    ledger.secrets = [secret for secret in ledger.secrets if secret.revoked]
 
 
 def release_returned_versions(w, then):
@@ -214,9 +212,8 @@ def restore_to(w, point, may_fail=False):
         return
     await_unchanged_objects(w, point)
     accept_restore(w, members)
-    # Whoever returns to an abandoned backup wants the grants that it has.
-    if is_public(w) and not was_public and point.source in w.backups.past:
-        raise Fault(Rule.FINAL, "a restore makes a bucket public again", point.source, ends_history=True)
+    if is_public(w) != was_public:
+        raise Fault(Rule.FINAL, "a restore changes whether a bucket is public", point.source, ends_history=True)
     policy = w.store.ask(f"policy show {BUCKET}").out
     if ended := [name for name in w.ledger.rules if f'"{name}"' not in policy]:
         raise Fault(Rule.FINAL, "a restore ends a rule's lock", ended, ends_history=True)
@@ -296,18 +293,19 @@ def restore_raised_minimum(w):
 
 
 @step("catalogue restore", changes=["*"], weight=0.3)
-def restore_freed_tenant(w):
-    """After the backup, a tenant's policy is cleared, which only grants more."""
+def restore_public_bucket(w):
+    """A public bucket is deleted after the backup."""
     need(not w.troubles and "sites" not in w.subjects)
-    name = w.ledger.name("tenant")
-    w.store.order(f"account add {name} --policy readonly")
+    name = w.ledger.name("public")
+    w.store.make_bucket(name)
+    w.store.order(f"bucket set {name} --public-read on")
     backup(w)
     point = w.backups.files.pop()
-    w.store.order(f"user policy {name} --clear")
+    w.store.send("DELETE", name)
     restore_to(w, point)
-    if "s3:Get" not in w.store.ask(f"user policy {name}").out:
-        raise Fault(Rule.APART, "a restore leaves a tenant without its restriction", name, ends_history=True)
-    w.store.order(f"account rm {name}")
+    if w.store.ask(f"bucket show {name} --json").json["public_read"] != "off":
+        raise Fault(Rule.FINAL, "a deleted bucket comes back public", name, ends_history=True)
+    w.store.send("DELETE", name)
 
 
 def add_reader(w, resource):
@@ -323,26 +321,6 @@ def remove_readers(w, bucket, key, *readers):
         w.store.order(f"user rm /{name}")
     w.store.send("DELETE", f"{bucket}/{key}")
     w.store.send("DELETE", bucket)
-
-
-@step("catalogue restore", changes=["*"], weight=0.3)
-def restore_passed_name(w):
-    """After the backup, one user takes the name by which another had its folder."""
-    need(not w.troubles and "sites" not in w.subjects)
-    bucket = w.ledger.name("homes")
-    w.store.make_bucket(bucket)
-    owner, other = (add_reader(w, bucket + "/${aws:username}/*") for _ in range(2))
-    key = f"{owner[0]}/diary"
-    w.store.send("PUT", f"{bucket}/{key}", body="diary")
-    backup(w)
-    point = w.backups.files.pop()
-    w.store.send("DELETE", f"{bucket}/{key}")
-    for old, new in (owner[0], w.ledger.name("reader")), (other[0], owner[0]):
-        call_iam(w.store, "UpdateUser", {"UserName": old, "NewUserName": new})
-    restore_to(w, point)
-    if succeeded(w.store.get(f"{bucket}/{key}", keys=other)):
-        raise Fault(Rule.APART, "a restore gives a user the folder of another", key, ends_history=True)
-    remove_readers(w, bucket, key, owner, other)
 
 
 @step("catalogue restore", changes=["*"], weight=0.3)

@@ -421,27 +421,17 @@ def erase_device_data(w, by, unmarked):
 
 
 @remember
-def deliveries_and_enrolment(w):
-    return w.devices.arrived(), w.devices.code
+def deliveries(w):
+    return w.devices.arrived()
 
 
 @restored
-def bring_device_back(w, then):
-    """A device does not deliver again what a restore has undone. The operator repeats its settings."""
-    device, (arrived, code) = w.devices, then
-    device.has_met_restore = True
-    for item in set(device.items) - set(arrived):
+def give_up_later_deliveries(w, arrived):
+    """A device does not deliver again what a restore has undone. It keeps its enrolment and its settings."""
+    w.devices.has_met_restore = True
+    for item in set(w.devices.items) - set(arrived):
         if item.fate is Fate.KEPT:
             item.fate = Fate.OPEN
-    if device.site:
-        return
-    define_group(w)
-    if code != device.code:
-        device.stop()
-        enrol(w)
-        device.start()
-    policy = {name: POLICIES[name] for name in sorted(device.in_force)}
-    w.store.order(f"edge policy dev --set {w.shell.write('device.json', policy)}")
 
 
 def note_arrivals(w, got):

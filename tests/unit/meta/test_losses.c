@@ -126,10 +126,11 @@ static bool is_reported(struct pair *p)
     struct err err;
     bool any;
 
-    if (losses_add(&losses, 0, &p->newer, &p->backup, &err) != 0) {
+    if (losses_add(&losses, 0, &p->newer, &p->backup, &err) != 0 ||
+        losses_compare_access(&p->newer, &p->backup, &report, &err) != 0) {
         fail_msg("%s", err.text);
     }
-    any = losses_print(&losses, &report);
+    any = losses_print(&losses, &report) || report.len > 0;
     buf_free(&report);
     losses_free(&losses);
     return any;

@@ -50,8 +50,7 @@ static void no_row_promises_what_no_mechanism_does(void **state)
         const enum restore_outcome *of = restore_rule_of(change)->outcomes;
         bool by_going_back =
             change >= CHANGE_VERSION_LOCK && change <= CHANGE_DESTINATION;
-        bool is_access =
-            change >= CHANGE_REVOCATION && change <= CHANGE_CODE_USED;
+        bool is_access = change >= CHANGE_REVOCATION && change <= CHANGE_ACCESS;
         assert_true(by_going_back ||
                     of[RESTORE_TO_MOMENT] == of[RESTORE_PLAIN]);
         assert_true(is_access || of[RESTORE_REVIVING] == of[RESTORE_PLAIN]);
