@@ -31,6 +31,12 @@ int meta_compare_read(struct meta *m, struct meta_log_place *at,
                       const uint8_t *cursor, size_t len, struct row_slice *out,
                       struct err *err);
 
+/* If the database was fetched from another member, and has not been confirmed
+ * since, this returns a number for that copy. Otherwise it returns 0. */
+uint64_t meta_unconfirmed_copy(const struct meta *m);
+/* Notes that @copy is confirmed. After a failure it stays unconfirmed. */
+void meta_confirm_copy(const struct meta *m, uint64_t copy);
+
 /* Begins to replace this server's copy by that of the member @from, provided
  * that its copy passes the checks of meta_verify. The last such call must have
  * ended. */

@@ -11,32 +11,36 @@
 #include "base/wire.h"
 #include "meta/command/command.h"
 #include "meta/command/command_batch.h"
+#include "meta/damage/meta_compare.h"
 #include "meta/meta_net_internal.h"
 #include "meta/tables/objects/command_object.h"
 
 /* The index up to which the database came from another member, as a u64. */
 #define COPIED_FILE "copied"
+/* The same number, once a comparison has confirmed that copy. */
+#define CONFIRMED_FILE "confirmed"
 /* A member that lacks fewer entries has them in a moment. */
 #define LAG_ENTRIES 10000
 
 /* ---- at the start ---- */
 
-int meta_note_copy(struct meta *m, uint64_t applied, struct err *err)
+static int write_index(const struct meta *m, const char *name, uint64_t index,
+                       struct err *err)
 {
-    char *path = mem_printf("%s/" COPIED_FILE, m->dir);
+    char *path = mem_printf("%s/%s", m->dir, name);
     uint8_t bytes[8];
     int rc;
 
-    store_u64(bytes, applied);
+    store_u64(bytes, index);
     rc = fs_write(path, bytes, sizeof bytes, 0600, err);
     free(path);
     return rc;
 }
 
 /* Returns UINT64_MAX if the file cannot be read. */
-static uint64_t copied_index(const struct meta *m)
+static uint64_t read_index(const struct meta *m, const char *name)
 {
-    char *path = mem_printf("%s/" COPIED_FILE, m->dir);
+    char *path = mem_printf("%s/%s", m->dir, name);
     struct buf file = {0};
     int rc = fs_read(path, 8, &file, NULL);
     uint64_t index = rc == ERR_NOT_FOUND        ? 0
@@ -48,13 +52,35 @@ static uint64_t copied_index(const struct meta *m)
     return index;
 }
 
+int meta_note_copy(struct meta *m, uint64_t applied, struct err *err)
+{
+    /* On an idle log, two copies have the same index. */
+    int rc = read_index(m, CONFIRMED_FILE) == applied
+                 ? write_index(m, CONFIRMED_FILE, 0, err)
+                 : 0;
+
+    return rc == 0 ? write_index(m, COPIED_FILE, applied, err) : rc;
+}
+
+uint64_t meta_unconfirmed_copy(const struct meta *m)
+{
+    uint64_t copy = read_index(m, COPIED_FILE);
+
+    return copy == read_index(m, CONFIRMED_FILE) ? 0 : copy;
+}
+
+void meta_confirm_copy(const struct meta *m, uint64_t copy)
+{
+    write_index(m, CONFIRMED_FILE, copy, NULL);
+}
+
 void meta_recall(const struct meta *m, struct raft_core_saved *saved)
 {
     uint64_t applied = m->apply.state.applied;
 
     /* A copy says nothing about this member's log, which may still end with
      * entries that were never committed. */
-    if (applied > copied_index(m)) {
+    if (applied > read_index(m, COPIED_FILE)) {
         saved->applied = saved->witnessed = applied;
     }
     /* What the drives saw may be a copy that the log has not reached yet. */

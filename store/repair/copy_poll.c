@@ -57,6 +57,8 @@ static int answer_slice(void *arg, const uint8_t *question, size_t len,
     put_bytes(answer, slice.digest, sizeof slice.digest);
     put_u64(answer, slice.bytes);
     put_blob(answer, slice.next.data, slice.next.len);
+    put_u8(answer,
+           meta_unconfirmed_copy(meta_partition(store->meta, partition)) != 0);
     buf_free(&slice.next);
     return 0;
 }
@@ -83,6 +85,7 @@ static struct copy_vote read_vote(const struct topic_answer *a,
     if (!vote.answered) {
         return vote;
     }
+    vote.is_unconfirmed = get_u8(&in) != 0; /* Release 0.8.0 sends none. */
     memcpy(vote.digest, digest, sizeof vote.digest);
     if (own != NULL) {
         own->index = vote.index;
@@ -163,10 +166,12 @@ static bool attempt(struct copy_poll *p, const struct buf *cursor,
         return true;
     }
     result->verdict = copy_vote_decide(b.votes, b.count, b.own, &result->rival);
+    result->lacks_witness =
+        b.own->is_unconfirmed && !copy_vote_confirms(b.votes, b.count, b.own);
     is_aligned = adjust_lead(p, &b, at.index);
     free(b.votes);
-    return result->verdict == COPY_AGREED || result->verdict == COPY_OUTVOTED ||
-           (asks_all && is_aligned);
+    return (result->verdict == COPY_AGREED && !result->lacks_witness) ||
+           result->verdict == COPY_OUTVOTED || (asks_all && is_aligned);
 }
 
 struct copy_poll_result copy_poll_slice(struct copy_poll *p,

@@ -32,7 +32,8 @@ struct copy_poll {
 
 struct copy_poll_result {
     enum copy_verdict verdict;
-    uint32_t rival; /* as from copy_vote_decide */
+    uint32_t rival;     /* as from copy_vote_decide */
+    bool lacks_witness; /* of a fetched copy, by copy_vote_confirms */
     /* Of this server's slice. */
     uint64_t index, bytes;
     struct buf next; /* the caller frees it */

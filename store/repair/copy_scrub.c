@@ -45,6 +45,8 @@ static const struct alarm_kind differ = {
 struct pass {
     struct copy_poll poll;
     struct buf cursor; /* empty if the pass has ended */
+    /* The fetched copy whose slices have all been confirmed so far, or 0. */
+    uint64_t confirms;
 };
 
 struct copy_scrub {
@@ -207,6 +209,11 @@ static void advance(struct copy_scrub *c, struct pass *p,
     if (c->unsaved_bytes >= SAVE_BYTES && begins_tree(p)) {
         save_place(c, p);
     }
+    p->confirms = r->lacks_witness ? 0 : p->confirms;
+    if (!waits(p) && p->confirms != 0) {
+        meta_confirm_copy(meta_partition(c->store->meta, p->poll.partition),
+                          p->confirms);
+    }
     metric_add(c->ended, !waits(p));
     job_did(c->job, r->bytes);
     job_rest(c->job, r->bytes / c->bytes_per_ms);
@@ -227,6 +234,7 @@ static void go_on(struct copy_scrub *c, struct pass *p)
             raise_alarm(p, &r, "No majority of the servers agrees on them");
         } else if (r.verdict == COPY_OUTVOTED && !was_replaced) {
             goes_on = was_replaced = replace(c, p, &r);
+            p->confirms = 0;
         } else if (r.verdict == COPY_OUTVOTED) {
             raise_alarm(p, &r,
                         "This server's copy has only just been replaced");
@@ -329,6 +337,8 @@ void copy_scrub_run(struct copy_scrub *c)
     for (unsigned i = 0; i < count_passes(c); i++) {
         if (has_ended[i]) {
             begin_at(&c->passes[i], "");
+            c->passes[i].confirms =
+                meta_unconfirmed_copy(meta_partition(c->store->meta, i));
             resume(c, &c->passes[i]);
         }
     }

@@ -13,6 +13,8 @@
  *                and takes that if it passes the checks of `godwit verify`.
  *                Otherwise the pass waits at this slice.
  *
+ * A fetched copy is confirmed (copy_vote.h) by one whole pass.
+ *
  * Threads: the job's; calls block.
  */
 #ifndef GODWIT_STORE_COPY_SCRUB_H

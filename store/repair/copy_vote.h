@@ -4,6 +4,9 @@
  * Only digests of the same shape at the same index of the log can be compared.
  * A majority is more than half of all servers, including those that are away.
  *
+ * A database that was fetched from another server has the lost writes of its
+ * source. So where digests differ, it counts for nothing until it is confirmed.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_STORE_COPY_VOTE_H
@@ -21,7 +24,8 @@
 
 struct copy_vote {
     uint32_t server;
-    bool answered; /* otherwise the fields below mean nothing */
+    bool answered;       /* otherwise the fields below mean nothing */
+    bool is_unconfirmed; /* fetched, and not yet confirmed in all slices */
     uint64_t index;
     uint32_t shape;
     uint8_t digest[ROW_SLICE_DIGEST];
@@ -39,5 +43,9 @@ enum copy_verdict {
 enum copy_verdict copy_vote_decide(const struct copy_vote *votes, size_t count,
                                    const struct copy_vote *own,
                                    uint32_t *rival);
+/* Returns true if a second witness confirms @own, whichever server it was
+ * fetched from: all servers have its rows, or two that count. */
+bool copy_vote_confirms(const struct copy_vote *votes, size_t count,
+                        const struct copy_vote *own);
 
 #endif

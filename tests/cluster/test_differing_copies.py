@@ -143,6 +143,28 @@ def test_a_majority_that_fails_the_checks_of_verify_replaces_nothing():
         assert list(sound.raw().list_keys("bkt")) == keys
 
 
+def test_a_fetched_copy_outvotes_nobody_until_it_is_confirmed():
+    with with_bucket(Cluster(3, flags=[*FLAGS, "--partitions", "1"])) as c:
+        _, fetched, victim = c.members
+        meta = pathlib.Path(databases(fetched.data)[0]).parent
+        stop(fetched)
+        (meta / "copied").write_bytes((1).to_bytes(8, "little"))
+        fetched.more = ["--scrub-interval", "0"]
+        fetched.start()
+        lose_writes(c, [victim], "version", "first", partition=0)
+        victim.start()
+        eventually(lambda: "No majority" in alarm_of(victim))
+        assert count(victim, REPLACED) == 0
+
+        victim.stop()
+        assert run_godwit("catalogue", "rejoin", "--data", victim.data, "--yes").returncode == 0
+        victim.start()
+        eventually(lambda: run_job(fetched, "scrubber") or (meta / "confirmed").exists())
+        lose_writes(c, [victim], "upload", "second", partition=0)
+        victim.start()
+        eventually(lambda: count(victim, REPLACED) == 1)
+
+
 @pytest.mark.slow
 def test_two_wrong_copies_of_five_are_replaced_one_after_the_other():
     with with_bucket(Cluster(5, flags=FLAGS)) as c:
@@ -166,7 +188,7 @@ def test_the_alarm_names_a_remedy_that_works_if_the_only_voter_is_wrong():
         voter, sound = c.members
         keys = lose_writes(c, [voter], "version", "two")
         c.start_all()
-        eventually(lambda: "No majority" in alarm_of(sound))
+        eventually(lambda: "No majority" in alarm_of(sound) and count(voter, f"alarm={ALARM} "))
         stop(voter, sound)
         assert ["catalogue:" in run_godwit("verify", "--data", member.data, "--drives", "1").stdout
                 for member in c.members] == [True, False]

@@ -16,7 +16,8 @@
 
 /* Each character is a server, and the first one judges. A small letter is a
  * digest, and a capital is the same digest at another index. '-' does not
- * answer, and '#' has another shape. Servers count from 1. */
+ * answer, and '#' has another shape. '1' and '2' are the digests a and b in a
+ * fetched copy that is unconfirmed. Servers count from 1. */
 static const struct {
     const char *servers;
     enum copy_verdict verdict;
@@ -48,11 +49,23 @@ static const struct {
     {"aabb", COPY_DISPUTED, 3, "half is no majority"},
     {"abb--", COPY_DISPUTED, 2, "most of those who answer are none either"},
     {"aaab---", COPY_DISPUTED, 4, "witnesses do not outweigh a dissent"},
+    {"ab2", COPY_DISPUTED, 2, "a copy does not outvote with its source"},
+    {"a1b", COPY_DISPUTED, 3, "nor does it acquit its source"},
+    {"1ab", COPY_DISPUTED, 3, "or itself"},
+    {"a22", COPY_DISPUTED, 2, "copies alone still raise the alarm"},
+    {"1bb", COPY_OUTVOTED, 2, "a copy is outvoted like any other"},
+    {"a2bbb", COPY_OUTVOTED, 0, "the majority does not need the copy"},
+    {"a11", COPY_AGREED, 0, "none differs"},
+    {"1a-", COPY_AGREED, 0, "none is known to differ"},
 };
 
 static struct copy_vote vote_of(char c, uint32_t server)
 {
+    bool is_unconfirmed = c == '1' || c == '2';
+
+    c = is_unconfirmed ? (char)(c - '1' + 'a') : c;
     return (struct copy_vote){.server = server,
+                              .is_unconfirmed = is_unconfirmed,
                               .answered = c != '-',
                               .index = c >= 'A' && c <= 'Z' ? 8 : 7,
                               .shape = c == '#' ? 3 : 1,
@@ -80,6 +93,29 @@ static void each_case_has_its_verdict(void **state)
     }
 }
 
+static bool confirms(const char *servers)
+{
+    struct copy_vote votes[SERVERS_MAX];
+
+    for (size_t n = 0; servers[n] != '\0'; n++) {
+        votes[n] = vote_of(servers[n], (uint32_t)n + 1);
+    }
+    return copy_vote_confirms(votes, strlen(servers), &votes[0]);
+}
+
+static void a_copy_needs_a_witness_beside_its_source(void **state)
+{
+    (void)state;
+    assert_true(confirms("1aa"));
+    assert_true(confirms("1aab-"));
+    assert_true(confirms("11a"));
+    assert_true(confirms("1a"));
+    assert_false(confirms("1a-"));
+    assert_false(confirms("1aA"));
+    assert_false(confirms("1ab"));
+    assert_false(confirms("111a-"));
+}
+
 static void one_server_has_the_turn_until_it_ends_or_lapses(void **state)
 {
     const uint64_t renewed_ms = 5 + REPLACE_TURN_MS - 1;
@@ -104,6 +140,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_case_has_its_verdict),
+        cmocka_unit_test(a_copy_needs_a_witness_beside_its_source),
         cmocka_unit_test(one_server_has_the_turn_until_it_ends_or_lapses),
     };
 
