@@ -287,71 +287,89 @@ static int list(const struct options *o, struct err *err)
 
 /* ---- export and verify ---- */
 
-/* Has the last entry signed, and sets *@number to it. */
-static int sign_log(const struct options *o, uint64_t *number, struct err *err)
+/* Gets the number up to which the entries have expired. Unless @signed_number
+ * is NULL, the last entry is signed first. */
+static int ask_base(const struct options *o, uint64_t *base,
+                    uint64_t *signed_number, struct err *err)
 {
     struct answer a = {0};
-    int rc = cli_ask(&o->common, "GET", PATH, STRINGS("state", "", "sign", ""),
-                     &a, err);
+    int rc =
+        cli_ask(&o->common, "GET", PATH,
+                STRINGS("state", "", "sign", signed_number != NULL ? "" : NULL),
+                &a, err);
 
     if (rc == 0) {
-        *number = answer_u64(a.root, "signed");
+        *base = answer_u64(a.root, "base");
+    }
+    if (rc == 0 && signed_number != NULL) {
+        *signed_number = answer_u64(a.root, "signed");
     }
     answer_free(&a);
     return rc;
 }
 
-/* Every line of the store's log up to a checkpoint that is made for it. */
-static int each_line(const struct options *o,
-                     int (*fn)(void *arg, const char *line, size_t len,
-                               struct err *err),
-                     void *arg, struct err *err)
+/* Checks the store's log up to the checkpoint @end, and writes its lines to
+ * @out, unless that is NULL. */
+static int check_pages(const struct options *o, struct audit_check *c,
+                       uint64_t end, FILE *out, struct err *err)
 {
     struct pages p = {.o = o, .whole = true};
-    struct answer text = {0};
-    uint64_t end = 0;
     bool done = false;
-    int rc = sign_log(o, &end, err);
+    int rc = 0;
 
     while (rc == 0 && !done) {
-        uint64_t before = p.after;
         const char *line;
         size_t len;
         rc = next_page(&p, err);
         while (rc == 0 && !done && (line = next_line(&p, &len)) != NULL) {
-            const struct json_node *j = parse_line(&text, line, len);
-            uint64_t number = answer_u64(j, "number?");
-            bool point = answer_at(j, "signature?") != NULL;
-            rc = fn(arg, line, len, err);
-            p.after = number > p.after ? number : p.after;
-            done = point && number >= end;
+            rc = audit_check_line(c, line, len, err);
+            if (rc == 0 && out != NULL &&
+                (fwrite(line, 1, len, out) != len || putc('\n', out) == EOF)) {
+                rc = err_errno(err, "write");
+            }
+            done = c->at_checkpoint && c->last >= end;
         }
-        if (rc == 0 && !done && p.after == before) {
+        if (rc == 0 && !done && c->last == p.after) {
             rc = err_set(err, ERR_CORRUPT,
                          "the audit log ends before it reaches checkpoint %llu",
                          (unsigned long long)end);
         }
+        p.after = c->last;
     }
     answer_free(&p.page);
-    answer_free(&text);
-    return rc;
+    return rc == 0 ? audit_check_end(c, err) : rc;
 }
 
-static int write_line(void *arg, const char *line, size_t len, struct err *err)
+/* Does that with a checkpoint that is made for it. A gap that an expiry has
+ * made meanwhile is no sign of tampering. */
+static int check_store(const struct options *o, struct audit_check *c,
+                       FILE *out, struct err *err)
 {
-    FILE *f = arg;
+    uint64_t end = 0, base = 0, base_now = 0;
+    int rc = ask_base(o, &base, &end, err);
 
-    if (fwrite(line, 1, len, f) != len || putc('\n', f) == EOF) {
-        return err_set(err, ERR_IO, "write: %s", strerror(errno));
+    rc = rc == 0 ? check_pages(o, c, end, out, err) : rc;
+    if (rc == ERR_CORRUPT &&
+        ask_base(o, &base_now, NULL, &(struct err){{0}}) == 0 &&
+        base_now > base && (base_now > c->last || c->base > base)) {
+        return err_set(err, ERR_BUSY,
+                       "the oldest entries expired before they were read: "
+                       "repeat the command, and write an export to a file "
+                       "rather than to a slow pipe");
     }
-    return 0;
+    return rc;
 }
 
 static int export(const struct options *o, const char *path, struct err *err)
 {
-    FILE *f = fopen(path, "wx");
+    struct audit_check c = {.skips_signatures = true};
+    FILE *f;
     int rc;
 
+    if (strcmp(path, "-") == 0) {
+        return check_store(o, &c, stdout, err);
+    }
+    f = fopen(path, "wx");
     if (f == NULL) {
         return err_set(err, ERR_IO, "%s: %s%s", path, strerror(errno),
                        errno == EEXIST
@@ -359,7 +377,7 @@ static int export(const struct options *o, const char *path, struct err *err)
                              "file, or use - to write to a pipe"
                            : "");
     }
-    rc = each_line(o, write_line, f, err);
+    rc = check_store(o, &c, f, err);
     if (rc == 0 && (fflush(f) != 0 || fsync(fileno(f)) != 0)) {
         rc = err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
     }
@@ -370,11 +388,6 @@ static int export(const struct options *o, const char *path, struct err *err)
         result_texts(o->common.json, STRINGS("file", path));
     }
     return rc;
-}
-
-static int check_line(void *arg, const char *line, size_t len, struct err *err)
-{
-    return audit_check_line(arg, line, len, err);
 }
 
 static int check_file(struct audit_check *c, const char *path, struct err *err)
@@ -401,7 +414,7 @@ static int check_file(struct audit_check *c, const char *path, struct err *err)
     }
     free(line);
     fclose(f);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+    return rc == 0 ? audit_check_end(c, err) : err_wrap(err, rc, "%s", path);
 }
 
 static int take_keys(const struct options *o, struct audit_check *c,
@@ -450,10 +463,7 @@ static int verify(const struct options *o, const char *path, struct err *err)
     audit_check_begin(&c);
     if (rc == 0) {
         rc = path != NULL ? check_file(&c, path, err)
-                          : each_line(o, check_line, &c, err);
-    }
-    if (rc == 0) {
-        rc = audit_check_end(&c, err);
+                          : check_store(o, &c, NULL, err);
     }
     if (rc != 0) {
         return rc;
@@ -562,8 +572,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(argv[1], "ls") == 0 && rest == 1) {
         rc = list(o, err);
     } else if (strcmp(argv[1], "export") == 0 && rest == 2) {
-        rc = strcmp(word, "-") == 0 ? each_line(o, write_line, stdout, err)
-                                    : export(o, word, err);
+        rc = export(o, word, err);
     } else if (strcmp(argv[1], "verify") == 0) {
         free(o->keys); /* it shows no keys */
         o->keys = NULL;

@@ -381,11 +381,10 @@ static int sign_point(struct store *store, struct audit_checkpoint *c,
     return PROPOSE(store->meta, err, AUDIT_CHECKPOINT, .point = *c);
 }
 
-/* Entries expire by the time of their checkpoint. So those that a server left
- * unsigned when it stopped need one with their own time. Gets it, or leaves
- * @out->number 0 if the entries after @after are recent. */
-static int find_missed(struct store *store, uint64_t after,
-                       struct audit_checkpoint *out, struct err *err)
+/* Gets an unsigned checkpoint for the entries after @after that are @age_ms
+ * old, with their own time. Leaves @out->number 0 if there are none. */
+static int find_old(struct store *store, uint64_t after, uint64_t age_ms,
+                    struct audit_checkpoint *out, struct err *err)
 {
     uint64_t now_ms = meta_clock_ms(store->meta), time_ms = 0;
     struct meta_audit_row *rows = NULL;
@@ -403,7 +402,7 @@ static int find_missed(struct store *store, uint64_t after,
         /* Just after a start, the store's time may still be that of the stop.
          */
         time_ms = larger_u64(time_ms, larger_u64(e.clock_ms, e.time_ms));
-        if (now_ms < MISSED_MS || time_ms > now_ms - MISSED_MS) {
+        if (now_ms <= age_ms || time_ms > now_ms - age_ms) {
             break;
         }
         out->number = e.number;
@@ -419,14 +418,16 @@ static int find_missed(struct store *store, uint64_t after,
 
 /* Signs the log up to the last entry of @state. Like an entry, a checkpoint has
  * the latest time so far. With the time of a clock that has fallen back, it
- * would make all entries before it expire once that clock is corrected. */
+ * would make all entries before it expire once that clock is corrected.
+ * Entries that a server left unsigned when it stopped get one with their own
+ * time, so that they expire by that. */
 static int sign(struct store *store, const struct meta_audit_state *state,
                 struct err *err)
 {
     struct audit_checkpoint missed = {.number = 0};
     struct audit_checkpoint c = {.number = state->number,
                                  .clock_ms = meta_latest_ms(store->meta)};
-    int rc = find_missed(store, state->checkpoint, &missed, err);
+    int rc = find_old(store, state->checkpoint, MISSED_MS, &missed, err);
 
     if (rc == 0 && missed.number != 0) {
         rc = sign_point(store, &missed, err);
@@ -452,6 +453,25 @@ static int expire(struct store *store, const struct meta_audit_state *state,
     }
     rc = PROPOSE(store->meta, err, AUDIT_CHECKPOINT, .point = state->oldest);
     return rc == ERR_PRECONDITION ? 0 : rc; /* it has expired meanwhile */
+}
+
+/* Without a root key, the entries that are due get an unsigned checkpoint, with
+ * which they expire at once. Each expiry adds an entry, so the next one waits
+ * as a signature would, unless more are due. */
+static int expire_unsigned(struct audit *a,
+                           const struct meta_audit_state *state,
+                           struct err *err)
+{
+    struct audit_checkpoint old = {.server = audit_server(a->store)};
+    int rc = find_old(a->store, state->base, state->set.keep_ms, &old, err);
+
+    a->look_at_ms =
+        job_clock_ms() +
+        (old.number < state->base + POINT_EVERY ? POINT_EVERY_MS : 0);
+    if (rc != 0 || old.number == 0) {
+        return rc;
+    }
+    return PROPOSE(a->store->meta, err, AUDIT_CHECKPOINT, .point = old);
 }
 
 int audit_sign(struct store *store, uint64_t *number, struct err *err)
@@ -515,6 +535,9 @@ static void sign_or_expire(struct audit *a)
     if (is_checkpoint_due(a, &state)) {
         rc = sign(a->store, &state, &err);
         a->point_ms = now;
+    } else if (!master_keys_has_root(a->store) && state.oldest.number == 0 &&
+               state.set.keep_ms != 0) {
+        rc = expire_unsigned(a, &state, &err);
     } else {
         rc = expire(a->store, &state, &err);
     }

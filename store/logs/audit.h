@@ -15,6 +15,7 @@
  *
  * The leader signs a checkpoint of the log every minute, or after a thousand
  * entries, and lets the entries expire when their checkpoint is old enough.
+ * Without a root key, they expire by their own times.
  * Signing is done here because the code that applies commands has no
  * access to secrets. The signing key is derived from the root key
  * (crypto/root_key.h), so all servers have the same signing key:

@@ -74,7 +74,9 @@ static int check_signature(struct audit_check *c,
 static int check_checkpoint(struct audit_check *c,
                             const struct audit_checkpoint *p, struct err *err)
 {
-    int rc = check_signature(c, p, err);
+    static const uint8_t nobody[AUDIT_KEY];
+    bool is_signed = memcmp(p->key, nobody, AUDIT_KEY) != 0;
+    int rc = is_signed && !c->skips_signatures ? check_signature(c, p, err) : 0;
 
     if (rc != 0) {
         return rc;
@@ -93,9 +95,11 @@ static int check_checkpoint(struct audit_check *c,
                        "checkpoint %llu was signed for a different log",
                        (unsigned long long)p->number);
     }
-    c->checkpoints++;
-    c->signed_ms = p->clock_ms;
-    c->at_checkpoint = true;
+    if (is_signed) {
+        c->checkpoints++;
+        c->signed_ms = p->clock_ms;
+    }
+    c->at_checkpoint = is_signed;
     return 0;
 }
 

@@ -5,14 +5,16 @@
  *      audit_entry.h writes;
  *   2. the entry numbers are consecutive;
  *   3. no entry is missing at the start. Normally the first entry is number 1.
- *      If entries 1 to N have expired, a signed checkpoint for entry N must
+ *      If entries 1 to N have expired, a checkpoint for entry N must
  *      directly follow the header. Each expiry is also logged, as an entry of
  *      the kind CUT, and the last such entry must give the same N;
  *   4. each entry's hash continues the chain, and cluster time never decreases;
  *   5. every checkpoint has the number and hash of the preceding entry;
  *   6. every checkpoint is signed by a trusted key or, if the caller gives no
- *      keys, all checkpoints are signed by the same key;
- *   7. the last line is a checkpoint, so that every entry is signed.
+ *      keys, all checkpoints are signed by the same key. One with a key of
+ *      zeros, where a store without a root key has expired entries, vouches for
+ *      nothing, and is covered by the next signature like an entry;
+ *   7. the last line is a signed checkpoint, so that every entry is signed.
  *
  * A log that was cut back to an earlier checkpoint passes too. So whoever
  * checks a file must say how far it reaches (@signed_ms).
@@ -42,6 +44,8 @@ struct audit_check {
      * brings them. The caller must then have somebody confirm @keys, because a
      * forger's key is accepted too. It is not saved. */
     bool rotated;
+    /* Checks only that nothing is missing or changed, whoever has signed. */
+    bool skips_signatures;
     /* The next fields are the results of the check. */
     uint64_t lines, entries, checkpoints;
     uint64_t first, last; /* the numbers of the first and the last entry */

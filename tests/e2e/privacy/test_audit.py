@@ -8,6 +8,7 @@ import hashlib
 import json
 import re
 import struct
+import subprocess
 import tarfile
 import time
 import urllib.parse
@@ -17,7 +18,7 @@ import botocore.exceptions
 import pytest
 
 from rig.s3.s3http import S3
-from rig.server import run_godwit
+from rig.server import GODWIT, environment, run_godwit
 from rig.util import content_md5, eventually
 from rig.wall_clock import WallClock
 
@@ -324,6 +325,48 @@ def test_entries_expire_in_a_quiet_log(make_server, tmp_path, signed):
     eventually(lambda: "forgotten" not in names())
     assert "recent" in names()
     assert b"are intact" in s.cli("audit", "verify", env=clock.env()).stdout
+
+
+def test_entries_expire_without_a_root_key_and_a_later_key_signs_the_rest(make_server, tmp_path):
+    clock, day = WallClock(str(tmp_path)), 86400
+    s = make_server("--master-key", "none", env=clock.env())
+
+    def names():
+        return s.cli("audit", "ls", env=clock.env()).stdout.decode()
+
+    s.cli("audit", "level", "--keep", "90d")
+    for name, days in ("forgotten", 89), ("recent", 91):
+        s.cli("mb", f"s3://{name}", env=clock.env())
+        assert "forgotten" in names()
+        s.stop()
+        clock.set(days * day)
+        s.start()
+    eventually(lambda: s.cli("job", "run", "audit", "--wait", env=clock.env()) and "forgotten" not in names())
+    assert "recent" in names()
+    s.stop()
+    at = s.flags.index("--master-key")
+    del s.flags[at:at + 2]
+    assert b"are intact" in s.start().cli("audit", "verify", env=clock.env()).stdout
+
+
+def test_an_export_that_an_expiry_overtakes_fails(make_server, tmp_path):
+    """The pipe is full long before the first page ends."""
+    clock = WallClock(str(tmp_path))
+    s = make_server(env=clock.env())
+    s.cli("audit", "level", "writes")
+    s.client().create_bucket(Bucket="many")
+    for _ in range(2):
+        s.client().delete_objects(Bucket="many", Delete={"Objects": [{"Key": f"k{i}"} for i in range(800)]})
+    access, secret = s.credentials
+    env = environment() | {"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret, "GODWIT_ENDPOINT": s.endpoint}
+    with subprocess.Popen([GODWIT, "audit", "export", "-"], env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as slow:
+        assert slow.stdout.readline()
+        s.cli("audit", "level", "--keep", "1min")
+        clock.set(120)
+        s.restart()  # A start reports its time at once.
+        eventually(lambda: json.loads(s.cli("audit", "level", "--json").stdout)["base"] > 1600)
+        said = slow.communicate()[1]
+    assert slow.returncode == 1 and b"expired before they were read" in said
 
 
 def test_a_start_in_the_past_expires_no_entry(make_server, tmp_path):
