@@ -17,7 +17,7 @@ struct store;
 
 struct part_check {
     struct store *store;
-    bool is_needed;          /* so the parts must be read with their content */
+    bool is_needed;          /* otherwise every part passes */
     bool doubts_all;         /* and not only the parts that have a lost chunk */
     struct lost_chunk *lost; /* that any server knows of */
     size_t lost_count;

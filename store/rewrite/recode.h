@@ -33,10 +33,10 @@
  * INVARIANT (recoding): the catalogue always refers to one complete run of the
  * object. All shards of that run were verified before the run was committed.
  *
- * The walk does not recode the parts of unfinished uploads. It also misses an
- * upload that began before the settings changed but finished after the walk,
- * or during it behind its place or among very many other uploads.
- * No upload is completed with a part outside the bucket's zones, though.
+ * The parts of a multipart upload are recoded after its completion. The walk
+ * misses a single PUT that began before the settings changed but finished after
+ * the walk, or during it behind its place or among very many other uploads. No
+ * upload is completed with a part outside the bucket's zones, though.
  *
  * Threads: any.
  */

@@ -27,6 +27,11 @@ static bool fits(const struct recode_copy *c, const struct meta_part *run)
     return fits;
 }
 
+void recode_copy_add(struct recode_copy *c, const struct meta_part *run)
+{
+    c->is_misfit = c->is_misfit || !fits(c, run);
+}
+
 struct recode_copy recode_copy_judge(struct store *store, const char *bucket,
                                      const struct meta_object *source)
 {

@@ -17,7 +17,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/s3/blank_header.h"
@@ -57,7 +56,7 @@
 #include "store/objects/bucket_rules.h"
 #include "store/objects/part_check.h"
 #include "store/objects/sse.h"
-#include "store/rewrite/recode.h"
+#include "store/rewrite/recode_copy.h"
 
 #define PAGE_MAX 1000
 #define ALGORITHM "x-amz-checksum-algorithm"
@@ -225,7 +224,7 @@ struct completion {
     char value[S3_CHECKSUM_TEXT]; /* the object's checksum; "" for none */
     struct command_more more;     /* of a device's delivery, or a replica */
     char *minio_id;
-    uint32_t realm; /* the zones that its parts must be in; 0: any */
+    struct recode_copy recoding; /* Its rule has the zones for the parts. */
     struct part_check shards;
     size_t hidden_end; /* none of the wanted ones from here on is hidden */
 };
@@ -291,6 +290,7 @@ static bool take_part(struct completion *c, const struct meta_part *p)
     const char *check = c->wanted.checks[c->next];
     bool last = c->next == c->wanted.count - 1;
     char etag[META_ETAG_MAX + 1];
+    uint32_t realm = c->recoding.rule.realm;
     struct err lost;
 
     if (strcmp(c->wanted.parts[c->next].etag, sse_shown_etag(p->etag, etag)) !=
@@ -302,8 +302,8 @@ static bool take_part(struct completion *c, const struct meta_part *p)
     if (!last && p->size_bytes < part_min(c->request)) {
         return refuse_small(c, p->size_bytes);
     }
-    if (c->realm != 0 && p->size_bytes > 0 &&
-        !policy_is_within(c->request->store, c->realm, p->manifest,
+    if (realm != 0 && p->size_bytes > 0 &&
+        !policy_is_within(c->request->store, realm, p->manifest,
                           p->manifest_len)) {
         return reply_refuse(
             c->request, S3_InvalidPart,
@@ -319,6 +319,7 @@ static bool take_part(struct completion *c, const struct meta_part *p)
     if (!s3_compose_add(&c->object, etag, p->check, p->size_bytes)) {
         return refuse_part(c, S3_InvalidPart);
     }
+    recode_copy_add(&c->recoding, p);
     c->next++;
     c->hidden_end = sse_is_hidden(p->etag) ? c->next : c->hidden_end;
     return true;
@@ -489,9 +490,8 @@ static bool merge(struct completion *c)
         struct meta_part *parts = NULL;
         struct err err = {{0}};
         size_t count = 0;
-        int rc = meta_upload_parts(r->store->meta, c->id, after, PAGE_MAX,
-                                   c->realm != 0 || c->shards.is_needed, &parts,
-                                   &count, &err);
+        int rc = meta_upload_parts(r->store->meta, c->id, after, PAGE_MAX, true,
+                                   &parts, &count, &err);
         if (rc != 0) {
             reply_failed(c, rc, &err);
             return false;
@@ -611,22 +611,15 @@ static bool encode_completion(struct completion *c,
     return true;
 }
 
-/* Reads the bucket's zones. If they have changed since the parts were @checked,
- * the walk that moves objects may have passed this key, so it begins again. */
-static int heed_zones(struct completion *c, bool checked, struct err *err)
+/* The cached rule could lack zones that were set a moment ago. */
+static int read_rule(struct completion *c, struct err *err)
 {
-    struct store *store = c->request->store;
+    struct request *r = c->request;
     struct meta_bucket bucket = {0};
-    struct bucket_rule rule;
-    int rc = meta_bucket_get(store->meta, c->request->bucket, &bucket, err);
+    int rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, err);
 
-    if (rc == 0) {
-        bucket_rule_of(store, &bucket, &rule);
-        if (checked && rule.realm != c->realm) {
-            rc = recode_again(store, &bucket, err);
-        }
-        c->realm = rule.realm;
-    }
+    c->recoding = (struct recode_copy){.store = r->store, .bucket = r->bucket};
+    bucket_rule_of(r->store, &bucket, &c->recoding.rule);
     meta_bucket_free(&bucket);
     return rc;
 }
@@ -677,12 +670,10 @@ static void propose_object(struct completion *c,
         buf_free(&attrs);
         return;
     }
-    rc = request_change_wait(r, &r->proposal, &err);
-    if (rc == 0 && heed_zones(c, true, &err) != 0) {
-        log_errf(LOG_WARN, "could not check the zones of a completed upload",
-                 "%s: %s", r->bucket, err.text);
-    }
+    rc = recode_copy_begin(&c->recoding, "", &err);
+    rc = rc == 0 ? request_change_wait(r, &r->proposal, &err) : rc;
     if (rc == 0) {
+        recode_copy_end(&c->recoding);
         reply_completed(r, r->proposal.version, etag, c->object.kind, value,
                         type);
         s3_sse_reply_attrs(r, attrs.data, attrs.len);
@@ -740,7 +731,7 @@ static bool read_wanted(struct completion *c)
     int bad_rc =
         xml_read_complete(r->document.data, r->document.len, &c->wanted, &bad);
 
-    rc = rc == 0 ? heed_zones(c, false, &err) : rc;
+    rc = rc == 0 ? read_rule(c, &err) : rc;
     if (rc != 0) {
         reply_failed(c, rc, &err);
         return false;

@@ -344,6 +344,31 @@ def test_a_copy_gets_the_code_of_its_bucket(recoder):
     check_code(recoder, objects, "other", "2+4")
 
 
+@pytest.mark.parametrize("drives", ("1", "6"))
+def test_an_upload_with_the_right_code_causes_no_walk(make_server, drives):
+    s = make_server("--drives", drives, "--part-min", "1")
+    client, upload = s.client(), {"Bucket": "bkt", "Key": "k"}
+    client.create_bucket(Bucket="bkt")
+    s.cli("job", "pause", "recode")
+    upload["UploadId"] = client.create_multipart_upload(**upload)["UploadId"]
+    client.complete_multipart_upload(**upload, MultipartUpload={"Parts": [
+        {"PartNumber": n, "ETag": client.upload_part(**upload, PartNumber=n, Body=blob(size))["ETag"]}
+        for n, size in enumerate((MIB, 20_000, 5000, 10, 0), 1)]})
+    assert not show(s, "bkt")["recoding"]["wanted"]
+
+
+def test_an_upload_that_was_open_during_the_walk_is_recoded_too(recoder):
+    client, body = recoder.client(), blob(MIB)
+    upload = {"Bucket": "bkt", "Key": "late"}
+    upload["UploadId"] = client.create_multipart_upload(**upload)["UploadId"]
+    etag = client.upload_part(**upload, PartNumber=1, Body=body)["ETag"]
+    recoder.cli("bucket", "set", "bkt", "--ec", "3+3")
+    recoded(recoder)
+    client.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
+    recoded(recoder)
+    check_code(recoder, {"late": body}, "bkt", "3+3")
+
+
 def test_a_copy_behind_the_walk_is_recoded_too(make_server):
     s = make_server("--drives", "6", "--segment-bytes", "16MiB", "--recode-rate", "1")
     client, objects = s.client(), {"a": blob(MIB // 2), "z": blob(4 * MIB)}
