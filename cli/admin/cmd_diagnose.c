@@ -288,6 +288,18 @@ static const struct {
      "by putting its DATA/meta.aside-N back."},
 };
 
+/* Before the advice to resume, the operator must learn what that gives up. */
+static void explain_restore(const struct findings *f, struct buf *out)
+{
+    JSON_EACH (finding, f->evidence.findings, "") {
+        if (f->diagnosis.remedy == REMEDY_RESUME &&
+            answer_is(finding, "name", "catalogue-restored")) {
+            answer_format(finding, " {says}", out);
+            return;
+        }
+    }
+}
+
 static void explain(const struct findings *f, struct buf *out)
 {
     const struct json_node *finding = f->diagnosis.finding;
@@ -296,6 +308,7 @@ static void explain(const struct findings *f, struct buf *out)
     for (size_t i = 0; i < sizeof explanations / sizeof explanations[0]; i++) {
         if (strcmp(explanations[i].state, f->diagnosis.state) == 0) {
             buf_str(out, explanations[i].says);
+            explain_restore(f, out);
             return;
         }
     }

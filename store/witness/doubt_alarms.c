@@ -78,24 +78,36 @@ static void show_pause(const struct meta_doubts *doubts,
     struct drive_list behind = {0}, ahead = {0};
     char when[TEXT_TIME_MAX];
 
-    for (size_t i = 0; i < doubts->count && !explained; i++) {
-        if (!doubts->items[i].resolved &&
-            doubts->items[i].kind == DOUBT_HISTORY) {
-            list_add(&behind, doubts->items[i].drive);
+    /* After a restore, a drive without marks has a doubt without evidence. */
+    for (size_t i = 0; i < doubts->count; i++) {
+        const struct meta_doubt *d = &doubts->items[i];
+        if (!d->resolved && d->kind == DOUBT_HISTORY &&
+            (!explained || d->evidence != 0)) {
+            list_add(&behind, d->drive);
         }
     }
     /* The catalogue may be unable to record a doubt, as on a full disk. */
     for (size_t i = 0; i < count; i++) {
         if (drives[i].ahead && rolled_back) {
             list_add(&ahead, drives[i].id);
-        } else if (drives[i].ahead && !explained &&
+        } else if (drives[i].ahead &&
                    meta_doubt_of(doubts, drives[i].id) == NULL) {
             list_add(&behind, drives[i].id);
         }
     }
-    if (explained) {
-        text_iso8601(restored->since_ms, when);
-        alarm_raise(&restored_alarm, 0, "It has the changes up to %s.", when);
+    if (explained && behind.count > 0) {
+        alarm_raise(&restored_alarm, 0,
+                    "It has the changes up to %s. These drives have seen later "
+                    "ones: %s. An earlier mirror on them may keep those "
+                    "changes until you resume. To look for it, stop all "
+                    "servers, and run godwit catalogue restore --from-drives "
+                    "--dry-run with the drives of all servers.",
+                    text_iso8601(restored->since_ms, when),
+                    (const char *)behind.text.data);
+        behind.count = 0; /* One alarm says it all. */
+    } else if (explained) {
+        alarm_raise(&restored_alarm, 0, "It has the changes up to %s.",
+                    text_iso8601(restored->since_ms, when));
     } else {
         alarm_clear(&restored_alarm, 0);
     }

@@ -13,6 +13,7 @@ import sqlite3
 
 import pytest
 
+from rig.storage.advised import diagnose
 from rig.storage.damage import fold
 from rig.storage.following import moment
 from rig.storage.mirrored import NO_HISTORY, NO_MIRROR, Mirrored, await_one_base, mirror_bytes, fragments
@@ -562,6 +563,8 @@ def test_a_repeated_restore_names_the_way_to_the_earlier_mirror(store):
     assert restore(s, "--force", "--until", before).returncode == 0
     s.start()
     eventually(lambda: status(s)["mirror"]["state"] == "kept")
+    advice = eventually(lambda: (told := diagnose("--data", s.data))["state"] == "paused" and told)
+    assert "have seen later ones" in advice["says"] and "earlier mirror" in advice["says"]
     s.stop()
     said = restore(s, "--force").stdout
     assert "earlier mirror" in said and "No later change" not in said
