@@ -388,7 +388,9 @@ static int do_runs(const struct class_move *m, struct err *err)
     return q.marked ? 0 : commit(m, NULL, &m->plan->marks, err);
 }
 
-/* Returns ERR_CORRUPT if the remote has lost what the copy of run @i holds. */
+/* Reads all that the restored copy of run @i holds from the remote. Returns
+ * ERR_CORRUPT if the remote has lost any of it, and ERR_LOCKED if it must first
+ * bring it back from its archive. */
 static int confirm_run(const struct class_move *m, uint32_t i, struct err *err)
 {
     enum meta_away_loss loss = META_AWAY_INTACT;
@@ -400,9 +402,11 @@ static int confirm_run(const struct class_move *m, uint32_t i, struct err *err)
         a.copy.len > 0) {
         rc = away_loss_get(m->store, &a, &loss, err);
         rc = loss != META_AWAY_INTACT ? ERR_CORRUPT : rc;
-        for (uint64_t n = 0; rc == 0 && n < away_pieces(&a); n++) {
-            rc = away_get_check(m->store, &a, n << a.piece_shift, 1, NULL, err);
-            rc = rc == ERR_LOCKED ? 0 : rc; /* it is in the remote's archive */
+        if (rc == 0) {
+            rc = away_get_check(m->store, &a, 0, a.bytes, m->pace, err);
+        }
+        if (rc == ERR_LOCKED && away_thaw(m->store, &a, err) != 0) {
+            rc = ERR_UNAVAILABLE;
         }
     }
     meta_part_free(&run);
@@ -416,8 +420,10 @@ int class_move(const struct class_move *m, struct err *err)
     uint32_t count = m->plan->action == CLASS_EXPIRE ? run_count(m->object) : 0;
     int rc = 0;
 
-    for (uint32_t i = 0; i < count && rc == 0; i++) {
-        rc = confirm_run(m, i, err);
+    /* After a run that has to wait, the others are asked for as well. */
+    for (uint32_t i = 0; i < count && (rc == 0 || rc == ERR_LOCKED); i++) {
+        int one = confirm_run(m, i, err);
+        rc = one != 0 ? one : rc;
     }
     if (rc != ERR_CORRUPT) {
         return rc == 0 ? do_runs(m, err) : rc;
