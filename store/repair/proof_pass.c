@@ -167,6 +167,21 @@ bool proof_pass_is_resting(const struct proof_pass *p)
     return p->ahead.count == 0 && p->missed.count > 0;
 }
 
+bool proof_pass_drop_future(struct proof_pass *p, uint64_t now_ms)
+{
+    const uint64_t latest_ms = now_ms + SKEW_MS;
+
+    if (MAX(p->began_ms, p->proved_ms) <= latest_ms) {
+        return false;
+    }
+    *p = (struct proof_pass){
+        .is_unaffected = p->is_unaffected,
+        .era = p->era,
+        .first_ms = MIN(p->first_ms, now_ms),
+        .proved_ms = p->proved_ms <= latest_ms ? p->proved_ms : 0};
+    return true;
+}
+
 void proof_pass_begin(struct proof_pass *p, uint64_t now_ms, uint64_t end_body)
 {
     p->began_ms = MAX(now_ms, 1); /* A machine may boot in 1970. */

@@ -80,6 +80,10 @@ struct proof_pass proof_pass_decode(const void *bytes, size_t len,
 
 /* ---- changes ---- */
 
+/* Forgets a proof that is dated after @now_ms, and gives up a pass that is.
+ * They would vouch for chunks that were stored after them. Returns true if it
+ * has changed @p. */
+bool proof_pass_drop_future(struct proof_pass *p, uint64_t now_ms);
 /* Begins a pass, and gives up the one under way. */
 void proof_pass_begin(struct proof_pass *p, uint64_t now_ms, uint64_t end_body);
 /* Returns true if the pass must prove the run that @body has. The run's id says

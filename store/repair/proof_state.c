@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "erasure/map_list.h"
 #include "meta/meta.h"
 #include "meta/tables/history/meta_timeline.h"
@@ -75,7 +76,8 @@ struct proof_state proof_state_look(struct meta *m, const struct map_list *maps)
     struct proof_state all = {.proved_ms = UINT64_MAX};
 
     for (unsigned i = 0; i < meta_partitions(m); i++) {
-        const struct proof_pass pass = look_at(m, i, PROOF_OF_SHARDS);
+        struct proof_pass pass = look_at(m, i, PROOF_OF_SHARDS);
+        proof_pass_drop_future(&pass, clock_real_ms());
         all.proved_ms = MIN(all.proved_ms, pass.proved_ms);
         all.has_misses = all.has_misses || pass.missed.count > 0 ||
                          (proof_pass_is_walking(&pass) && pass.lap > 0);

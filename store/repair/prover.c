@@ -320,13 +320,16 @@ static int prove_shards(struct prover *p, struct proof_pass *passes,
 {
     const enum proof_kind kind = PROOF_OF_SHARDS;
     bool is_requested = job_is_requested(p->job);
-    int rc;
+    int rc = load_all(p, kind, passes, err);
 
-    if (!is_requested && p->store->options->scrub_interval_ms == 0) {
-        return 0;
+    /* A stored proof from the future would count once its time has come. */
+    for (unsigned i = 0; i < meta_partitions(p->store->meta) && rc == 0; i++) {
+        if (proof_pass_drop_future(&passes[i], proof_now_ms(p->store))) {
+            rc = proof_state_save(p->store->meta, i, kind, &passes[i], err);
+        }
     }
-    rc = load_all(p, kind, passes, err);
-    if (rc != 0) {
+    if (rc != 0 ||
+        (!is_requested && p->store->options->scrub_interval_ms == 0)) {
         return rc;
     }
     return is_requested ? hurry_all(p, kind, passes, err)

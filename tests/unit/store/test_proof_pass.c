@@ -144,6 +144,23 @@ static void other_eras_and_invalid_bytes_prove_nothing(void **state)
     buf_free(&bytes);
 }
 
+static void what_is_dated_in_the_future_proves_nothing(void **state)
+{
+    struct proof_pass p = begun();
+
+    (void)state;
+    p.proved_ms = BEGAN - 2 * DAY_MS;
+    assert_false(proof_pass_drop_future(&p, BEGAN - 1000));
+    assert_true(proof_pass_is_walking(&p));
+    assert_true(proof_pass_drop_future(&p, BEGAN - DAY_MS));
+    assert_false(proof_pass_is_walking(&p));
+    assert_int_equal(p.proved_ms, BEGAN - 2 * DAY_MS);
+    assert_true(proof_pass_drop_future(&p, BEGAN - 3 * DAY_MS));
+    assert_int_equal(p.proved_ms, 0);
+    assert_int_equal(p.era, ERA);
+    assert_false(proof_pass_drop_future(&p, BEGAN - 3 * DAY_MS));
+}
+
 static void steps_are_spread_over_most_of_the_interval(void **state)
 {
     const uint64_t batch = proof_pass_batch_cost(0), interval_ms = 32 * DAY_MS;
@@ -228,6 +245,7 @@ int main(void)
         cmocka_unit_test(further_laps_return_to_every_miss),
         cmocka_unit_test(beyond_its_end_a_pass_takes_only_older_runs),
         cmocka_unit_test(other_eras_and_invalid_bytes_prove_nothing),
+        cmocka_unit_test(what_is_dated_in_the_future_proves_nothing),
         cmocka_unit_test(steps_are_spread_over_most_of_the_interval),
         cmocka_unit_test(each_state_has_its_next_action),
         cmocka_unit_test(a_step_rests_for_the_rows_that_it_has_read),
