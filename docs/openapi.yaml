@@ -2859,6 +2859,7 @@ components:
           items:
             type: object
             required: [key, version, bytes, modified_ms, silent, why]
+        unread: {type: integer, description: "Versions that were not read, because they are archived or their class has a read limit"}
         lost_uploads:
           type: array
           description: Unfinished uploads, each with the first of its parts that cannot be read. They follow the last version.

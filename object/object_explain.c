@@ -7,15 +7,25 @@
 #include "object/drive_pulse.h"
 #include "object/object_internal.h"
 
-static enum object_shard_state look(struct object_store *s, uint16_t drive,
-                                    const struct shard_key *key)
+/* With @reads, the drive reads the shard and checks its checksums. Unlike a
+ * wrong checksum, a read error may pass, so it counts as silence. */
+static enum object_shard_state look(struct object_store *s,
+                                    const struct chunk_ref *chunk,
+                                    unsigned slot, bool reads)
 {
+    uint16_t drive = object_drive(s, chunk, slot);
+    struct shard_key key = chunk_key(chunk, slot);
     struct shard_info info;
 
-    switch (peers_stat(s->options.peers, drive, key, &info, NULL)) {
+    if (reads && drive_is_hung(s->pulse, drive, PULSE_READ)) {
+        return OBJECT_SHARD_SILENT;
+    }
+    switch (reads ? peers_verify(s->options.peers, drive, &key, &info, NULL)
+                  : peers_stat(s->options.peers, drive, &key, &info, NULL)) {
         case 0:
             return info.damaged ? OBJECT_SHARD_LOST : OBJECT_SHARD_HERE;
         case ERR_NOT_FOUND:
+        case ERR_CORRUPT:
             return OBJECT_SHARD_LOST;
         default:
             return OBJECT_SHARD_SILENT;
@@ -30,7 +40,6 @@ static void explain_chunk(
 
     for (unsigned i = 0; i < shape_shards(&chunk.shape); i++) {
         unsigned slot = shard_slot(&chunk.shape, i);
-        struct shard_key key = chunk_key(&chunk, slot);
         struct object_shard shard = {
             .chunk = index,
             .chunks = m->count,
@@ -46,7 +55,7 @@ static void explain_chunk(
             .parity = slot >= m->policy.k,
             .drive = object_drive(s, &chunk, slot),
             .bytes = geometry_shard_bytes(&chunk.shape, slot)};
-        shard.state = look(s, shard.drive, &key);
+        shard.state = look(s, &chunk, slot, false);
         fn(arg, &shard);
     }
 }
@@ -71,51 +80,30 @@ int object_explain(struct object_store *s, const void *manifest, size_t len,
 
 /* Shards of the chunk that are where they belong. */
 static uint32_t found(struct object_store *s, const struct chunk_ref *chunk,
-                      bool *silent)
+                      bool reads, bool *silent)
 {
     uint32_t have = 0;
 
     for (unsigned i = 0; i < shape_shards(&chunk->shape); i++) {
-        unsigned slot = shard_slot(&chunk->shape, i);
-        struct shard_key key = chunk_key(chunk, slot);
         enum object_shard_state state =
-            look(s, object_drive(s, chunk, slot), &key);
+            look(s, chunk, shard_slot(&chunk->shape, i), reads);
         have |= (uint32_t)(state == OBJECT_SHARD_HERE) << i;
         *silent = *silent || state == OBJECT_SHARD_SILENT;
     }
     return have;
 }
 
-/* Returns true if a shard of the chunk is on its drive, but cannot be read now.
- * Unlike a wrong checksum, such an error may pass. */
-static bool has_unreadable_shard(struct object_store *s,
-                                 const struct chunk_ref *chunk)
-{
-    for (unsigned i = 0; i < shape_shards(&chunk->shape); i++) {
-        unsigned slot = shard_slot(&chunk->shape, i);
-        uint16_t drive = object_drive(s, chunk, slot);
-        struct shard_key key = chunk_key(chunk, slot);
-        struct shard_info info;
-        int rc = drive_is_hung(s->pulse, drive, PULSE_READ)
-                     ? ERR_TIMEOUT
-                     : peers_verify(s->options.peers, drive, &key, &info, NULL);
-        if (rc != 0 && rc != ERR_NOT_FOUND && rc != ERR_CORRUPT) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int check_chunk(struct object_store *s, const struct chunk_ref *chunk,
-                       bool *silent, struct err *err)
+                       bool reads, bool *silent, struct err *err)
 {
     uint32_t all = (1u << shape_shards(&chunk->shape)) - 1, read;
     bool away = false;
     struct object_bytes bytes = {0};
     int rc;
 
-    if (codec_plan(codec_of(&chunk->shape), found(s, chunk, &away), all, &read,
-                   NULL) == 0) {
+    if (!reads &&
+        codec_plan(codec_of(&chunk->shape), found(s, chunk, false, &away), all,
+                   &read, NULL) == 0) {
         return 0;
     }
     rc = object_read_chunk(s, chunk, &bytes, err);
@@ -126,12 +114,13 @@ static int check_chunk(struct object_store *s, const struct chunk_ref *chunk,
     if (rc == 0) {
         return 0;
     }
-    *silent = *silent || away || has_unreadable_shard(s, chunk);
+    *silent = away;
+    found(s, chunk, true, silent);
     return ERR_UNAVAILABLE;
 }
 
 int object_check(struct object_store *s, const void *manifest, size_t len,
-                 bool *silent, struct err *err)
+                 bool reads, bool *silent, struct err *err)
 {
     struct manifest m;
     int rc = manifest_decode(manifest, len, &m, err);
@@ -142,7 +131,7 @@ int object_check(struct object_store *s, const void *manifest, size_t len,
     }
     for (uint32_t i = 0; i < m.count && rc == 0; i++) {
         struct chunk_ref chunk = object_chunk_ref(&m, i);
-        rc = check_chunk(s, &chunk, silent, err);
+        rc = check_chunk(s, &chunk, reads, silent, err);
         if (rc != 0) {
             err_wrap(err, rc, "chunk %u of %u", i, m.count);
         }

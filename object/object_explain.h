@@ -47,15 +47,15 @@ int object_explain(struct object_store *s, const void *manifest, size_t len,
                    void (*fn)(void *arg, const struct object_shard *shard),
                    void *arg, struct err *err);
 
-/* Checks that all chunks in @manifest are readable, by sending one request per
- * shard. If a chunk seems to have too few shards, the function also tries to
- * read it, because the missing shards may be on drives other than their
- * assigned ones.
+/* Checks the chunks in @manifest. With @reads, it reads each of them, and
+ * checks its checksum. Otherwise it only asks the drives whether they have the
+ * shards, and reads a chunk if they have too few, because the missing ones may
+ * be on other drives.
  *
  * Returns ERR_UNAVAILABLE if a chunk is unreadable. In that case *@silent is
  * true if the missing shards may still exist, on a drive that is unreachable or
  * gives read errors. Returns ERR_CORRUPT for an invalid manifest. */
 int object_check(struct object_store *s, const void *manifest, size_t len,
-                 bool *silent, struct err *err);
+                 bool reads, bool *silent, struct err *err);
 
 #endif

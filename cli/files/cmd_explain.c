@@ -18,9 +18,10 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_FLAG("lost", lost,
-             "List the unreadable versions below a prefix, and exit with 1 if "
-             "there are any. Unfinished uploads that have lost a part are "
-             "listed too, with a warning."),
+             "Read all versions below a prefix, including those at remotes. "
+             "List the unreadable ones, and exit with 1 if there are any. "
+             "Unfinished uploads that have lost a part are listed too, with a "
+             "warning."),
     CLI_FLAG("heal", heal,
              "With --lost: first fetch them from the remote of the bucket's "
              "link, if its bytes match this store's checksums."),
@@ -103,10 +104,10 @@ static int explain(const struct options *o, const char *name, struct err *err)
 
 /* ---- --lost ---- */
 
-#define HEAL_MS 86400000 /* an answer waits for a whole version */
+#define ANSWER_MS 86400000 /* an answer waits for a whole version */
 
 struct losses {
-    uint64_t looked, versions, uploads;
+    uint64_t looked, unread, versions, uploads;
 };
 
 static void end_lost_line(const struct json_node *item)
@@ -150,6 +151,7 @@ static int show_lost_pages(const struct options *o, const struct cli_target *t,
         found->versions += answer_list(p.page.root, "lost")->count;
         found->uploads += answer_list(p.page.root, "lost_uploads?")->count;
         found->looked += answer_u64(p.page.root, "looked");
+        found->unread += answer_u64(p.page.root, "unread?");
         if (pager_has_more(&p)) {
             progress_looked(found->looked);
         }
@@ -178,7 +180,13 @@ static int sum_up(const struct options *o, const struct losses *found,
         return err_set(err, ERR_UNAVAILABLE,
                        "%llu of %llu versions cannot be read", lost, looked);
     }
-    if (!o->common.json) {
+    if (!o->common.json && found->unread > 0) {
+        printf(
+            "%llu of %llu versions can be read; the others were not tried, "
+            "because a remote has archived them, or their class has a "
+            "--read-max\n",
+            looked - found->unread, looked);
+    } else if (!o->common.json) {
         printf("all %llu versions can be read\n", looked);
     }
     return 0;
@@ -193,7 +201,7 @@ static int list_lost(struct options *o, const char *name, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    o->common.answer_timeout_ms = o->heal ? HEAL_MS : 0;
+    o->common.answer_timeout_ms = ANSWER_MS;
     rc = show_lost_pages(o, &t, &found, err);
     cli_target_free(&t);
     return rc == 0 ? sum_up(o, &found, err) : rc;
@@ -215,7 +223,7 @@ const struct cli_command cli_explain = {
     "For each chunk of an object, show its erasure code and placement group. "
     "For each shard, show its drive, server and zone, and whether it is "
     "present. With --lost, list the versions and unfinished uploads below a "
-    "prefix that have lost too many shards.",
+    "prefix that cannot be read.",
     table,
     CLI_ACT(act, struct options, 1, 1),
 };

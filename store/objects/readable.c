@@ -7,29 +7,56 @@
 #include "store/objects/run_copy.h"
 #include "store/objects/tiering/away_get.h"
 #include "store/objects/tiering/away_loss.h"
+#include "store/objects/tiering/storage_class.h"
 #include "store/store.h"
 
+static bool has_read_limit(struct store *store, const char *name)
+{
+    struct classes all = {0};
+    bool limited = classes_read(store, true, &all, NULL) != 0;
+    const struct storage_class *c = classes_find(&all, name);
+
+    limited = limited || (c != NULL && c->read_max > 0);
+    classes_free(&all);
+    return limited;
+}
+
+static int read_remote(struct store *store, const struct meta_away *a,
+                       bool *silent, struct err *err)
+{
+    int rc = a->sealed && has_read_limit(store, a->place)
+                 ? err_set(err, ERR_LOCKED, "its class has a read limit")
+                 : away_get_check(store, a, 0, a->bytes, NULL, err);
+
+    if (rc == 0 || (rc == ERR_LOCKED && a->sealed)) {
+        return rc;
+    }
+    *silent = rc != ERR_CORRUPT; /* Other failures show nothing about it. */
+    return err_wrap(err, ERR_CORRUPT, "%s",
+                    a->sealed ? "tiered" : "not fetched yet");
+}
+
 static int check_run(struct store *store, const uint8_t *manifest, size_t len,
-                     bool asks, bool *silent, struct err *err)
+                     bool reads, bool *silent, struct err *err)
 {
     enum meta_away_loss loss = META_AWAY_INTACT;
     struct meta_away a;
-    bool is_away = command_away_decode(manifest, len, &a);
+    bool is_away = command_away_decode(manifest, len, &a), copy_silent = false;
     int rc;
 
-    if (asks && is_away && !a.sealed) {
-        rc = away_get_check(store, &a, 0, 1, NULL, err);
-        /* Any other failure shows nothing about the data. */
-        *silent |= rc != 0 && rc != ERR_CORRUPT;
-        return rc == 0 ? 0 : err_wrap(err, ERR_CORRUPT, "not fetched yet");
+    if (!is_away || (!a.sealed && !reads)) {
+        return object_check(store->objects, manifest, len, reads, silent, err);
     }
-    if (!is_away || !a.sealed) {
-        return object_check(store->objects, manifest, len, silent, err);
+    rc = a.sealed ? away_loss_get(store, &a, &loss, err) : 0;
+    if (reads && rc == 0 && loss == META_AWAY_INTACT) {
+        rc = read_remote(store, &a, silent, err);
     }
-    rc = away_loss_get(store, &a, &loss, err);
     /* A restored copy matters only if the remote's bytes are in doubt. */
     if (a.copy.len > 0 && (rc != 0 || loss != META_AWAY_INTACT)) {
-        return object_check(store->objects, manifest, len, silent, err);
+        int copy = object_check(store->objects, manifest, len, reads,
+                                &copy_silent, err);
+        *silent = *silent || copy_silent;
+        return copy != 0 && rc == ERR_LOCKED ? rc : copy;
     }
     return loss == META_AWAY_INTACT
                ? rc
@@ -39,17 +66,23 @@ static int check_run(struct store *store, const uint8_t *manifest, size_t len,
 }
 
 int readable_check(struct store *store, const struct meta_object *o,
-                   uint64_t max_bytes, bool asks, bool *silent, struct err *err)
+                   uint64_t max_bytes, bool reads, bool *silent,
+                   struct err *err)
 {
     uint64_t at = 0;
+    bool is_unread = false;
     int rc = 0;
 
     for (uint32_t i = 0; i < run_count(o) && at < max_bytes && rc == 0; i++) {
         struct meta_part run = {0};
         rc = run_get(store, o, i, &run, err);
         if (rc == 0 && run.manifest != NULL) {
-            rc = check_run(store, run.manifest, run.manifest_len, asks, silent,
+            rc = check_run(store, run.manifest, run.manifest_len, reads, silent,
                            err);
+        }
+        if (rc == ERR_LOCKED) { /* A later part may be lost. */
+            is_unread = true;
+            rc = 0;
         }
         if (rc != 0 && run.number > 0) {
             err_wrap(err, rc, "part %u", run.number);
@@ -57,7 +90,7 @@ int readable_check(struct store *store, const struct meta_object *o,
         at += run.size_bytes;
         meta_part_free(&run);
     }
-    return rc;
+    return rc == 0 && is_unread ? ERR_LOCKED : rc;
 }
 
 int readable_check_part(struct store *store, const struct meta_part *part,
@@ -66,6 +99,6 @@ int readable_check_part(struct store *store, const struct meta_part *part,
     if (part->manifest == NULL) {
         return 0; /* its bytes are in the catalogue */
     }
-    return check_run(store, part->manifest, part->manifest_len, false, silent,
+    return check_run(store, part->manifest, part->manifest_len, true, silent,
                      err);
 }

@@ -1,5 +1,5 @@
 /* GET /-/lost?bucket=B&prefix=P: versions that cannot be read, as too many of
- * their shards are gone, or a remote was found to have lost or damaged them.
+ * their shards are gone, or a remote does not serve them. Each one is read.
  * A POST first tries to fetch each of them from a replica. The unfinished
  * uploads follow the versions, because their parts are live data too
  * (store/jobs/needed_runs.h), and so keep the store critical when they are
@@ -38,7 +38,7 @@ struct lost {
     struct request *r;
     const char *bucket;
     uint64_t end_ms;
-    uint64_t looked, healed;
+    uint64_t looked, healed, unread;
     bool has_next;                  /* the member "next" is written */
     uint8_t good[COMMAND_RUN_SIZE]; /* the shared chunk that was checked last */
 };
@@ -61,19 +61,26 @@ static void put_lost(struct lost *l, const struct meta_list_entry *e,
     json_write_end(w);
 }
 
-/* Neighbours often share a chunk, and its drives need to be asked only once. */
-static int check(struct lost *l, const struct meta_object *o, bool *silent,
+/* Neighbours often share a chunk, which needs to be read only once. */
+static int check(struct lost *l, const struct meta_list_entry *e, bool *silent,
                  struct err *err)
 {
-    const struct command_bytes manifest = {o->manifest, o->manifest_len};
-    bool shares = command_is_slice(&manifest);
-    int rc =
-        shares && memcmp(l->good, manifest.p, sizeof l->good) == 0
-            ? 0
-            : readable_check(l->r->store, o, UINT64_MAX, true, silent, err);
+    struct meta_object o = {0};
+    int rc = meta_listed_get(l->r->store->meta, l->bucket, e, true, &o, err);
+    bool shares =
+        command_is_slice(&(struct command_bytes){o.manifest, o.manifest_len});
 
+    *silent = false;
+    if (rc == 0 &&
+        (!shares || memcmp(l->good, o.manifest, sizeof l->good) != 0)) {
+        rc = readable_check(l->r->store, &o, UINT64_MAX, true, silent, err);
+    }
     if (rc == 0 && shares) {
-        memcpy(l->good, manifest.p, sizeof l->good);
+        memcpy(l->good, o.manifest, sizeof l->good);
+    }
+    meta_object_free(&o);
+    if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION || rc == ERR_NOT_FOUND) {
+        return 0; /* deleted since it was listed */
     }
     return rc;
 }
@@ -81,29 +88,21 @@ static int check(struct lost *l, const struct meta_object *o, bool *silent,
 static int look(struct lost *l, const struct meta_list_entry *e,
                 struct err *err)
 {
-    struct store *store = l->r->store;
-    struct meta_object o = {0};
-    bool silent = false;
-    int rc = meta_listed_get(store->meta, l->bucket, e, true, &o, err);
+    bool silent;
+    int rc = check(l, e, &silent, err);
 
     l->looked++;
-    if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION) {
-        return 0; /* deleted since it was listed */
-    }
-    if (rc == 0) {
-        rc = check(l, &o, &silent, err);
-    }
-    meta_object_free(&o);
     if (rc == ERR_UNAVAILABLE && strcmp(l->r->method, "POST") == 0) {
-        struct link_heal h = {store, l->bucket, e, .force = true};
-        rc = link_heal(&h, err) != 0 ? ERR_UNAVAILABLE : 0;
+        struct link_heal h = {l->r->store, l->bucket, e, .force = true};
+        rc = link_heal(&h, err) != 0 ? rc : check(l, e, &silent, err);
         l->healed += rc == 0 && h.healed;
     }
     if (rc == ERR_UNAVAILABLE || rc == ERR_CORRUPT) {
         put_lost(l, e, silent, err->text);
         rc = 0;
     }
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    l->unread += rc == ERR_LOCKED;
+    return rc == ERR_LOCKED ? 0 : rc;
 }
 
 /* ---- one upload ---- */
@@ -281,6 +280,7 @@ int admin_lost(struct request *r, struct err *err)
     }
     json_write_u64(r->json, "looked", l.looked);
     json_write_u64(r->json, "healed", l.healed);
+    json_write_u64(r->json, "unread", l.unread);
     if (!l.has_next) {
         json_write_raw(r->json, "next", "null");
     }

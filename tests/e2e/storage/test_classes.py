@@ -622,7 +622,27 @@ def test_a_frozen_object_is_read_after_its_restore(store, vault, tiering):
     store.verify()
 
 
-def test_a_restored_copy_that_is_the_last_one_goes_to_the_remote_again(tmp, vault):
+def flip_last_bit(vault):
+    key = max(vault.objects)
+    vault.objects[key] = vault.objects[key][:-1] + bytes([vault.objects[key][-1] ^ 1])
+
+
+def test_explain_reads_the_remote_or_says_that_it_has_not(store, vault):
+    def explain():
+        done = store.server.cli("explain", "--lost", "s3://photos", check=False, text=True)
+        return done.stdout + done.stderr
+
+    store.put_away("k", blob(SIZE))
+    assert explain() == "all 1 versions can be read\n"
+    vault.frozen = set(vault.objects)
+    assert explain().startswith("0 of 1 versions can be read; the others were not tried")
+    vault.frozen = set()
+    flip_last_bit(vault)
+    assert "differs from what was stored" in explain()
+
+
+@pytest.mark.parametrize("harm", ("lost", "changed", "changed and archived"))
+def test_a_restored_copy_that_is_the_last_one_goes_to_the_remote_again(tmp, vault, harm):
     year = Year(tmp, "--part-min", "1KiB")
     try:
         store = Store(year.server, tmp, vault.url)
@@ -631,8 +651,14 @@ def test_a_restored_copy_that_is_the_last_one_goes_to_the_remote_again(tmp, vaul
         wait(lambda: store.where("k") == (set(), 2))
         store.s3.restore_object(Bucket="photos", Key="k", RestoreRequest={"Days": 1})
         wait(lambda: "expiry-date" in store.head("k")["Restore"])
-        del vault.objects[max(vault.objects)]  # and no comparison has noticed it
+        if harm == "lost":
+            del vault.objects[max(vault.objects)]  # and no comparison has noticed it
+        else:
+            flip_last_bit(vault)
+        vault.frozen = set(vault.objects) if "archived" in harm else set()
         year.go_to(3)
+        wait(lambda: vault.thawing == vault.frozen)
+        vault.frozen = set()
 
         def only_away():
             reply = year.request("GET", path="/-/explain", query=[("bucket", "photos"), ("key", "k")])

@@ -15,6 +15,7 @@ from rig.storage.mistakes import assert_has, status
 from rig.storage.proofs import proof, put_all, upload_part
 from rig.storage.records import flip_before_the_drive, records
 from rig.util import MIB, blob, eventually
+from rig.wall_clock import WallClock
 
 WRONG = "godwit_shards_wrong_total"
 
@@ -181,6 +182,34 @@ def test_a_damaged_shard_is_proved_only_after_the_mender_has_rebuilt_it(make_ser
     assert proof(s)["proved_ms"] == before_ms
     s.cli("job", "resume", "mender")
     eventually(lambda: proof(s)["proved_ms"] > before_ms)
+
+
+def test_a_proof_from_the_future_does_not_count_when_its_time_comes(make_server, tmp_path):
+    clock = WallClock(str(tmp_path))
+    clock.set(600)
+    s = make_server("--scrub-interval", "0", env=clock.env())
+    run_job(s, "prover")
+    assert proof(s)["proved_ms"] > time.time() * 1000
+    s.stop()
+    clock.set(0)
+    assert proof(s.start())["proved_ms"] == 0
+    s.cli("clock", "set-back")
+    s.restart()
+    eventually(lambda: any(job["name"] == "prover" and job["rounds"] for job in status(s)["jobs"]))
+    clock.set(700)
+    assert proof(s)["proved_ms"] == 0
+
+
+def test_explain_reads_what_it_calls_readable(make_server):
+    s = make_server("--scrub-interval", "0")
+    filled(s, wrong=MIB, sound=MIB)
+    s.stop()
+    for slot in range(3):
+        flip_before_the_drive(chunks_of(s)[0][slot], 70_000)
+    listed = s.start().cli("explain", "--lost", "s3://bkt", check=False, text=True)
+    assert listed.stdout.startswith("wrong ") and "1 of 2 versions cannot be read" in listed.stderr
+    healed = s.cli("explain", "--heal", "s3://bkt", check=False, text=True)
+    assert "1 of 2 versions cannot be read" in healed.stderr
 
 
 def test_verify_names_a_wrong_shard_and_mends_it_only_if_asked(make_server):

@@ -30,7 +30,7 @@ static int check(struct world *w, const struct buf *b, bool *silent)
 {
     struct err err = {{0}};
 
-    return object_check(w->objects, b->data, b->len, silent, &err);
+    return object_check(w->objects, b->data, b->len, false, silent, &err);
 }
 
 static void a_run_is_lost_when_no_read_gives_its_bytes(void **state)
@@ -72,8 +72,9 @@ static void what_a_silent_drive_may_have_is_told(void **state)
     }
     assert_int_equal(check(w, &run, &silent), ERR_UNAVAILABLE);
     assert_true(silent);
-    assert_int_equal(object_check(w->objects, "no manifest", 11, &silent, NULL),
-                     ERR_CORRUPT);
+    assert_int_equal(
+        object_check(w->objects, "no manifest", 11, false, &silent, NULL),
+        ERR_CORRUPT);
     assert_false(silent);
     buf_free(&run);
     world_close(w);
