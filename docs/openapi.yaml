@@ -1556,6 +1556,7 @@ paths:
                   revoked_devices: {type: integer}
                   device_names: {type: array, maxItems: 10, items: {type: string}}
                   in_transit: {type: boolean}
+                  counts_prefix: {type: boolean, description: "The counts hold for an erasure by prefix too"}
                   kept: {$ref: "#/components/schemas/KeptLeft"}
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}
@@ -1768,7 +1769,7 @@ paths:
                 required: [erasures]
                 properties:
                   erasures: {type: array, items: {$ref: "#/components/schemas/Erasure"}}
-                  replicas: {type: string}
+                  replicas: {type: string, description: "One of none, confirmed, sent and not verified, pending, incomplete and unknown"}
                   replicas_may_remain: {type: array, items: {type: string}}
                   replicas_confirmed_at: {type: array, items: {type: string}}
                   replicas_passed_on_by: {type: array, items: {type: string}}
@@ -1788,14 +1789,14 @@ paths:
                     type: object
                     required: [devices, device_names]
                     properties:
-                      devices: {type: integer, description: "Devices of the bucket that have not reported the delivery of all that they held at the request, or have not confirmed the erasure. It is 0 for an erasure of keys, which has left only with kept."}
+                      devices: {type: integer, description: "Devices of the bucket that have not reported the delivery of all that they held at the request, or have not confirmed the erasure. For a prefix, only those count that deliver below it. It is 0 for one key. An erasure of a key or a prefix has left only if something is left."}
                       revoked_devices: {type: integer, description: "The same for revoked devices"}
                       device_names: {type: array, maxItems: 10, items: {type: string}}
                       devices_not_counted_at: {type: array, items: {type: string}, description: "The URLs of sites, two-way links and a migration's old store, whose devices are missing from these counts"}
                       unreachable_sites: {type: integer, description: "How many of those may yet answer"}
                       in_transit: {type: boolean, description: "Another site has such devices, and has yet to send versions of the bucket"}
                       kept: {$ref: "#/components/schemas/KeptLeft"}
-                      later_versions: {type: integer, description: "Versions of the subject that arrived after the request"}
+                      later_versions: {type: integer, description: "Versions of the subject or of a device that arrived after the request"}
                       unsorted_versions: {type: integer, description: "Objects of gathered readings that are not sorted by the field"}
                       unsorted_key: {type: string, description: "The first of them. All such examples need s3:ListBucketVersions"}
                       joint_versions: {type: integer, description: "Versions whose field has the value among others, between commas"}

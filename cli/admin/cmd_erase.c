@@ -10,6 +10,7 @@
 #include "base/files/text_file.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "cli/admin/erase_copies.h"
@@ -30,6 +31,8 @@
 #include "meta/tables/erasures/command_erase.h"
 
 #define PATH "/-/erasures"
+#define UNCHECKED "could not check what is not erased"
+#define GLANCE_MS 20 /* the versions of one key go within moments */
 #define LOOK_MS 500
 #define DEVICES_LOOK_MAX_MS 60000 /* a device may stay away for days */
 #define USUAL_MS 5000
@@ -76,13 +79,12 @@ static const struct config_row table[] = {
     CLI_FLAG("wait", wait,
              "Remove the traces at once, even in a large store, and wait until "
              "every server has finished; fail if a hold or retention blocks "
-             "the erasure, or if a copy still has the data.\n"
+             "the erasure. Without it, wait only until the versions are gone.\n"
              "start: wait until every server has finished."),
     CLI_FLAG("wait-for-devices", wait_for_devices,
-             "Like --wait, with --subject or --device. Then wait until the "
-             "bucket's devices "
-             "have delivered what they held, and erase again if "
-             "more objects have arrived."),
+             "Like --wait, with --recursive, --subject or --device. Then wait "
+             "until the bucket's devices have delivered what they held, and "
+             "erase again if more objects have arrived."),
     CLI_ADMIN_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -116,9 +118,10 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     if (o->subject != NULL && (*o->subject == '=' || *o->subject == '\0')) {
         return err_set(err, ERR_BAD_INPUT, "--subject: [FIELD=]VALUE");
     }
-    if (o->wait_for_devices && o->subject == NULL && o->device == NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--wait-for-devices: requires --subject or --device");
+    if (o->wait_for_devices && ways == 0) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--wait-for-devices: requires --recursive, --subject or --device");
     }
     if (ways == 0 && t->key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT,
@@ -429,21 +432,14 @@ static bool is_running(const struct json_node *answer)
 }
 
 /* Prints what the erasure has left. Returns an error if a copy still has its
- * data, or if that is unknown and @must_know. The erasure stands whatever
- * happens here. */
-static int report_left(const struct options *o, uint64_t id, bool must_know,
-                       struct err *err)
+ * data. The erasure stands whatever happens here. */
+static int report_left(const struct options *o, uint64_t id, struct err *err)
 {
     [[gnu::cleanup(answer_free)]] struct answer a = {};
     int rc = ask_left(o, id, "all", o->subject != NULL || o->wait, &a, err);
 
     if (rc != 0) {
-        err_wrap(err, rc, "could not check what is not erased");
-        if (must_know) {
-            return rc;
-        }
-        fprintf(stderr, "%s\n", err->text);
-        return 0;
+        return err_wrap(err, rc, UNCHECKED);
     }
     erase_copies_warn(a.root);
     print_left(a.root, stderr);
@@ -455,29 +451,28 @@ static int report_left(const struct options *o, uint64_t id, bool must_know,
     return 0;
 }
 
-static void warn_of_left(const struct options *o, uint64_t id)
+/* Only when the versions are gone is it known whether a copy has their data.
+ * An operator who has paused the job does not want to wait for that. */
+static int await_versions(const struct options *o, uint64_t id, struct err *err)
 {
-    struct err err = {};
-
-    if (report_left(o, id, false, &err) != 0) {
-        fprintf(stderr, "%s\n", err.text);
-    }
-}
-
-/* The versions of one key go within moments, and only then is it known whether
- * a copy has their data. The report that follows tells of an error here. */
-static void await_key(const struct options *o, uint64_t id)
-{
-    constexpr uint64_t GLANCE_MS = 50;
+    const char *const *pairs = STRINGS("id", DECIMAL(id));
+    uint64_t pause_ms = GLANCE_MS;
     [[gnu::cleanup(answer_free)]] struct answer a = {};
-    const uint64_t began_ms = clock_mono_ms();
-    struct err err = {};
+    int rc;
 
-    while (cli_ask(&o->common, "GET", PATH, STRINGS("id", DECIMAL(id)), &a,
-                   &err) == 0 &&
-           is_running(a.root) && clock_mono_ms() - began_ms < USUAL_MS) {
-        clock_sleep_ms(GLANCE_MS);
+    while ((rc = cli_ask(&o->common, "GET", PATH, pairs, &a, err)) == 0 &&
+           is_running(a.root)) {
+        const struct json_node *e = answer_list(a.root, "erasures")->first;
+        if (answer_text(e, "paused_job?")[0] != '\0') {
+            fputs("The job eraser is paused, so nothing is checked\n", stderr);
+            break;
+        }
+        show_step(e);
+        clock_sleep_ms(pause_ms);
+        pause_ms = smaller_u64(2 * pause_ms, LOOK_MS);
     }
+    progress_wipe();
+    return rc == 0 ? 0 : err_wrap(err, rc, UNCHECKED);
 }
 
 /* What a blocked erasure could erase is waited for all the same. */
@@ -495,7 +490,9 @@ static int await(const struct options *o, const char *text, struct err *err)
         fprintf(stderr, "%s\n", why.text);
         return rc;
     }
-    warn_of_left(o, interim);
+    if (report_left(o, interim, &why) != 0) {
+        fprintf(stderr, "%s\n", why.text);
+    }
     fprintf(stderr,
             "For what is erased so far, run `godwit receipt get %llu`\n",
             (unsigned long long)interim);
@@ -534,10 +531,10 @@ static int await_devices(const struct options *o, uint64_t id, bool *again,
             "or removed\n",
             stderr);
     }
-    *again = rc == 0 && (answer_u64(a.root, "left.later_versions") > 0 ||
+    *again = rc == 0 && (answer_u64(a.root, "left.later_versions?") > 0 ||
                          answer_bool(a.root, "left.in_transit?") ||
                          answer_u64(a.root, "left.unreachable_sites?") > 0 ||
-                         answer_bool(a.root, "left.scan_cut_short"));
+                         answer_bool(a.root, "left.scan_cut_short?"));
     answer_free(&a);
     return rc;
 }
@@ -576,14 +573,15 @@ static int carry_out(const struct options *o, const char *const *pairs,
     if (rc != 0) {
         return rc;
     }
-    const bool has_waited = o->wait || o->wait_for_devices;
-
-    if (!has_waited && !o->recursive && o->subject == nullptr &&
-        o->device == nullptr) {
-        await_key(o, id);
+    if (!o->wait && !o->wait_for_devices) {
+        rc = await_versions(o, id, err);
+    }
+    if (rc == ERR_DENIED) { /* the right to erase is enough to erase */
+        fprintf(stderr, "%s\n", err->text);
+        return 0;
     }
     /* The first request is the one that the devices have answered. */
-    return report_left(o, id, has_waited, err);
+    return rc != 0 ? rc : report_left(o, id, err);
 }
 
 static int erase_selected(const struct options *o, const char *target,
@@ -697,7 +695,8 @@ const struct cli_command cli_erase = {
     "object, its encryption key is destroyed, so its bytes become unreadable "
     "wherever they are. A version under legal hold or Object Lock retention is "
     "kept until the hold or retention ends, and is then erased automatically; "
-    "the rest gets an interim receipt at once. Afterwards every server wipes "
+    "the rest gets an interim receipt at once. The command fails if a copy "
+    "under another key still has the data. Afterwards every server wipes "
     "the traces from its catalogue, and all deleted data from its drives. In a "
     "large store, that begins within the servers' --erase-interval. Then "
     "`godwit receipt get ID` returns a signed receipt.\n\n"

@@ -248,6 +248,9 @@ struct command_more {
     /* CLOCK_FOLLOW: garbage does not age by the jump with which a slow
      * clock is corrected (meta/tables/registry/apply_clock.c). */
     bool keeps_ages;
+    /* The ledger does not refuse this replica, because it was a former bucket
+     * of this name that has erased it. */
+    bool readmitted;
     /* FETCH_ASK: the audit entry does not show the prefix. */
     bool hides_prefix;
     /* BUCKET_CONFIG fails with ERR_PRECONDITION unless the stored value has

@@ -71,6 +71,7 @@ static const struct option options[] = {
            {FIELD_REST(owner, 0, META_USER_MAX)}, {COMMAND_BUCKET_SHADOW}),
     OPTION(46, "upload", upload, 6,
            {FIELD_ID(upload, META_UPLOAD_ID)}, {COMMAND_OBJECT_PUT}),
+    OPTION(57, "readmitted", readmitted, 15),
     OPTION(60, "keeps_link", keeps_link, 11,
            .only = {COMMAND_BUCKET_CONFIG}),
     OPTION(61, "itemized", itemized, 11,

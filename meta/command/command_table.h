@@ -174,6 +174,7 @@ enum command_effect {
     X(TARGET_USERS, 170, 9, target_users, target_users, AUDITED, FITS, ONE, OTHER) \
     X(USERS_FOLLOW, 171, 9, users_follow, users_follow, AUDITED, FITS, ONE, OTHER) \
     X(EVENT_HOLD, 172, 9, event_hold, event_hold, UPKEEP, FITS, ONE, OTHER) \
+    X(FOLDERS_FORGET, 173, 15, folders_forget, folders_forget, UPKEEP, FITS, ONE, OTHER) \
     X(SECRETS_REPLACE, 180, 9, secrets_replace, secrets_replace, UPKEEP, FITS, ONE, OTHER) \
     X(REVOCATIONS_MERGE, 185, 11, revocations_merge, revocations_merge, CHANGE, FITS, ONE, OTHER) \
     X(OWED_SKIPPED, 190, 9, owed_told, owed_skipped, UPKEEP, FITS, ONE, OTHER) \

@@ -208,7 +208,7 @@ static int see_listed(const struct request *r, const struct meta_erased *listed,
         return 0;
     }
     return PROPOSE(m, err, ERASE_SOME, .request = r->id,
-                   .flags = erase_pass_flags(lost),
+                   .flags = erase_pass_flags(m, lost),
                    .items = COMMAND_LIST(&item, 1), .time_ms = clock_real_ms());
 }
 

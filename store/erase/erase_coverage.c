@@ -33,6 +33,7 @@ static enum erase_coverage by_time(const struct meta_erase *e,
     bool earlier = v->time_ms < e->created_ms;
     bool not_later = v->time_ms <= e->created_ms;
     bool within_skew = v->dated_ms <= e->created_ms + SKEW_MS;
+    bool binds = v->bound_since_ms <= e->created_ms;
     bool by_id = e->selector == META_ERASE_VERSION;
 
     switch (v->kind) {
@@ -43,15 +44,14 @@ static enum erase_coverage by_time(const struct meta_erase *e,
             return coverage_if(
                 not_later || (by_id && v->version != META_VERSION_NULL), false);
         case EVIDENCE_OFFERED:
-            return coverage_if(earlier && v->bound_since_ms <= e->created_ms,
-                               false);
+            return coverage_if(earlier && binds, false);
         case EVIDENCE_NEVER_HERE:
         case EVIDENCE_UNREADABLE:
             return coverage_if(false, not_later);
         case EVIDENCE_PERHAPS_HERE:
             return coverage_if(false, not_later || within_skew);
         case EVIDENCE_ONCE_HERE:
-            return coverage_if(not_later, within_skew);
+            return coverage_if(not_later && binds, not_later || within_skew);
         case EVIDENCE_LISTED:
             return coverage_if(false, !had_ended(e, v->time_ms, SKEW_MS));
         case EVIDENCE_OWN_REPLICA:

@@ -53,7 +53,8 @@ struct erase_evidence {
     const void *attrs; /* they may be malformed */
     size_t attrs_len;
     bool attrs_unknown; /* as opposed to empty */
-    /* EVIDENCE_OFFERED: earlier requests do not bind that site. */
+    /* EVIDENCE_OFFERED and EVIDENCE_ONCE_HERE: earlier requests do not bind the
+     * other site. */
     uint64_t bound_since_ms;
     /* EVIDENCE_PERHAPS_HERE and EVIDENCE_ONCE_HERE: the version's own date. */
     uint64_t dated_ms;

@@ -312,7 +312,7 @@ int erase_pass(struct store *store, struct job *job, struct metric *selected,
     p->job = job;
     p->selected = selected;
     p->erase = erase;
-    p->flags = erase_pass_flags(erase);
+    p->flags = erase_pass_flags(store->meta, erase);
     rc = run_pass(p, err);
     drop_items(p);
     free((char *)p->newest.key.p);
@@ -320,8 +320,11 @@ int erase_pass(struct store *store, struct job *job, struct metric *selected,
     return rc;
 }
 
-unsigned erase_pass_flags(const struct meta_erase *erase)
+unsigned erase_pass_flags(const struct meta *m, const struct meta_erase *erase)
 {
+    bool counts = meta_format(m) >= ERASE_COUNTS_FORMAT;
+
     return ERASE_SEES_COPIES | ERASE_KEEPS_LEDGER | ERASE_RECORDS_COPIES |
+           (counts ? ERASE_COUNTS_COPIES : 0) |
            (erase_reveals(erase) ? ERASE_REVEALS : 0);
 }

@@ -12,6 +12,7 @@
 
 struct err;
 struct job;
+struct meta;
 struct meta_erase;
 struct metric;
 struct store;
@@ -21,6 +22,6 @@ struct store;
 int erase_pass(struct store *store, struct job *job, struct metric *selected,
                const struct meta_erase *erase, struct err *err);
 /* Returns the flags that each ERASE_SOME of @erase has. */
-unsigned erase_pass_flags(const struct meta_erase *erase);
+unsigned erase_pass_flags(const struct meta *m, const struct meta_erase *erase);
 
 #endif

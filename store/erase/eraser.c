@@ -11,6 +11,7 @@
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/erasures/meta_ledger.h"
+#include "meta/tables/erasures/meta_purge.h"
 #include "store/erase/erase_pass.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
@@ -31,6 +32,7 @@ struct eraser {
     uint64_t until_ms;
     uint64_t blocked_us; /* of a processor, for those in this round */
     struct metric *erased;
+    bool folders_are_gone;
 };
 
 /* Who took the request may have died before all partitions had said what was
@@ -160,6 +162,11 @@ static uint64_t eraser_round(void *state)
     e->blocked_us = 0;
     if (!see_requests(e, again)) {
         return AGAIN_MS;
+    }
+    if (!e->folders_are_gone) {
+        struct err err = {};
+        int rc = meta_purge_folders(e->store->meta, &e->folders_are_gone, &err);
+        job_fails(e->job, "remove the notes of folders", rc, &err);
     }
     if (again) {
         uint64_t rest_ms = e->blocked_us * AGAIN_TIMES / 1000;

@@ -274,28 +274,51 @@ static int put_copies(struct request *r, const struct meta_erase *e,
     return 0;
 }
 
-/* Writes what @e has not reached; for a subject or a device, as "left". The
- * devices come first: what one delivers meanwhile is then counted twice rather
- * than never. */
+/* An erasure of keys has the member "left" only if that is so. */
+static bool names_anything(const char *left)
+{
+    struct json_tree *tree = json_tree_of(left);
+    struct buf lines = {};
+
+    erase_report_left(json_tree_root(tree), "", &lines);
+    bool names =
+        lines.len > 0 || json_is_true(json_tree_root(tree), "in_transit");
+
+    buf_free(&lines);
+    json_tree_free(tree);
+    return names;
+}
+
+/* Writes what @e has not reached; for a subject, a device or a prefix, as
+ * "left". The devices come first: what one delivers meanwhile is then counted
+ * twice rather than never. */
 static int put_left(struct request *r, const struct meta_erase *e, bool scan,
                     bool named, struct json_writer *w, struct err *err)
 {
     int rc = put_locked(r, e, !named, w, err);
 
-    if (rc != 0) {
+    if (rc == 0) {
+        rc = subject_put_folder(r->store, e, w, err);
+    }
+    if (rc == 0) {
+        rc = subject_put_lines(r->store, e, w, err);
+    }
+    if (rc != 0 || !subject_counts_devices(e)) {
         return rc;
     }
-    if (e->selector != META_ERASE_SUBJECT && e->selector != META_ERASE_DEVICE) {
-        rc = subject_put_folder(r->store, e, w, err);
-        return rc != 0 ? rc : subject_put_lines(r->store, e, w, err);
-    }
-    json_write_object(w, "left");
-    rc = subject_put_devices(r->store, e, named, w, err);
+    struct buf text = {};
+    struct json_writer left = json_write_start(&text);
+
+    rc = subject_put_devices(r->store, e, named, &left, err);
     if (rc == 0 && scan) {
-        rc = subject_put_versions(r->store, e,
-                                  named && erase_may_see_names(r, e), w, err);
+        rc = subject_put_versions(
+            r->store, e, named && erase_may_see_names(r, e), &left, err);
     }
-    json_write_end(w);
+    json_write_finish(&left);
+    if (e->selector != META_ERASE_PREFIX || names_anything((char *)text.data)) {
+        json_write_raw(w, "left", "%s", (char *)text.data);
+    }
+    buf_free(&text);
     return rc;
 }
 

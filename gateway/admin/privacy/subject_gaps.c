@@ -167,7 +167,9 @@ static void see_other(void *arg, const struct meta_list_entry *e, bool selected)
 {
     struct scan *s = arg;
 
-    s->later += selected;
+    /* Below a prefix, anybody may write again. */
+    s->later += selected && (s->erase->selector != META_ERASE_PREFIX ||
+                             has(e, METADATA_OWN "device"));
     if (s->prefix != NULL && !e->is_marker && text_starts(e->name, s->prefix) &&
         !has(e, METADATA_OWN "device") && s->unmarked++ == 0) {
         s->unmarked_example = mem_strdup(e->name);
@@ -310,6 +312,22 @@ static bool is_of_keys(const struct meta_erase *e)
            e->selector != META_ERASE_DEVICE;
 }
 
+bool subject_counts_devices(const struct meta_erase *e)
+{
+    return e->selector == META_ERASE_PREFIX || !is_of_keys(e);
+}
+
+/* Returns true if @d may deliver objects that @e selects. */
+static bool delivers_to(const struct meta_device *d, const struct meta_erase *e)
+{
+    char *prefix = device_setting(d, "prefix");
+    bool meets = text_starts(prefix, e->key) || text_starts(e->key, prefix);
+
+    free(prefix);
+    return meets && device_setting_is(d, "bucket", e->bucket) &&
+           (device_of(e) == nullptr || strcmp(d->name, device_of(e)) == 0);
+}
+
 static void add_name(struct census *c, const char *name)
 {
     if (c->names != NULL && c->named++ < NAMES_MAX) {
@@ -320,13 +338,10 @@ static void add_name(struct census *c, const char *name)
 static int count_own(struct census *c, struct err *err)
 {
     struct device_walk walk = device_walk(c->store->meta, err);
-    const char *only = device_of(c->erase);
     const struct meta_device *d;
 
     while ((d = device_walk_next(&walk)) != NULL) {
-        if (d->state == META_DEVICE_NEW ||
-            (only != NULL && strcmp(d->name, only) != 0) ||
-            !device_setting_is(d, "bucket", c->erase->bucket)) {
+        if (d->state == META_DEVICE_NEW || !delivers_to(d, c->erase)) {
             continue;
         }
         c->enrolled++;
@@ -356,6 +371,11 @@ static void add_answer(struct census *c, const struct meta_remote *site,
                        const struct json_node *answer)
 {
     kept_census_add(&c->kept, answer, site->url);
+    /* Release 0.8.0 counts none for a prefix. */
+    if (c->erase->selector == META_ERASE_PREFIX &&
+        !json_is_true(answer, "counts_prefix")) {
+        add_uncounted(c, site);
+    }
     c->pending += json_u64_or(answer, "devices", 0);
     c->revoked += json_u64_or(answer, "revoked_devices", 0);
     c->in_transit = c->in_transit || json_is_true(answer, "in_transit");
@@ -484,6 +504,7 @@ int subject_put_devices(struct store *store, const struct meta_erase *e,
     struct census c = {store, e, .names = named ? w : NULL};
     int rc;
 
+    CHECK(subject_counts_devices(e));
     if (named) {
         json_write_array(w, "device_names");
     }
@@ -511,8 +532,9 @@ int subject_answer_site(struct store *store, const struct meta_erase *e,
     struct census c = {store, e, .names = w};
     int rc = kept_census_count_for_site(&c.kept, store, e, selection, err);
 
+    json_write_bool(w, "counts_prefix", true);
     json_write_array(w, "device_names");
-    if (rc == 0 && !is_of_keys(e)) {
+    if (rc == 0 && subject_counts_devices(e)) {
         rc = count_own(&c, err);
     }
     if (rc == 0 && c.enrolled > 0) {
@@ -597,8 +619,7 @@ int subject_put_lines(struct store *store, const struct meta_erase *e,
     bool found = false;
     int rc;
 
-    CHECK(is_of_keys(e));
-    if (readings_name_parse(e->key, &name)) {
+    if (!is_of_keys(e) || readings_name_parse(e->key, &name)) {
         return 0;
     }
     walk = device_walk(store->meta, err);
@@ -623,7 +644,7 @@ int subject_put_keepers(struct store *store, const struct meta_erase *e,
     struct census c = {.store = store, .erase = e};
     int rc;
 
-    if (!is_of_keys(e) || e->selector == META_ERASE_POLICY) {
+    if (subject_counts_devices(e) || e->selector == META_ERASE_POLICY) {
         return 0;
     }
     rc = kept_census_count(&c.kept, store, e, err);

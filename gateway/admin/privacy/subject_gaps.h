@@ -31,8 +31,10 @@ bool subject_read_policy(const char *settings, struct edge_policy *out);
 uint64_t subject_delivered_until(const char *settings, const char *report,
                                  uint64_t seen_ms);
 
-/* Both write members of "left" (docs/openapi.yaml) about the erasure @e of a
- * subject or a device. @named adds examples, which a receipt must not have. */
+/* Returns true if @e is the erasure of a subject, a device or a prefix. */
+bool subject_counts_devices(const struct meta_erase *e);
+/* Both write members of "left" (docs/openapi.yaml) about such an erasure
+ * @e. @named adds examples, which a receipt must not have. */
 int subject_put_devices(struct store *store, const struct meta_erase *e,
                         bool named, struct json_writer *w, struct err *err);
 int subject_put_versions(struct store *store, const struct meta_erase *e,
@@ -46,9 +48,9 @@ int subject_answer_site(struct store *store, const struct meta_erase *e,
  * also have gathered their content. */
 int subject_put_lines(struct store *store, const struct meta_erase *e,
                       struct json_writer *w, struct err *err);
-/* Writes "left" if @e is an erasure of keys, and devices may keep some. Ask the
- * other @sites only if they have just answered about the bucket's replicas. One
- * that has not is named there, and would cost a second time-out. */
+/* Writes "left" if @e is the erasure of one key, and devices may keep some. Ask
+ * the other @sites only if they have just answered about the bucket's replicas.
+ * One that has not is named there, and would cost a second time-out. */
 int subject_put_keepers(struct store *store, const struct meta_erase *e,
                         bool sites, struct json_writer *w, struct err *err);
 /* For the dry run of @e, whose id is 0: writes the member "keeping_devices" if

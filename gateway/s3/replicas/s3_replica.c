@@ -14,6 +14,7 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
+#include "meta/tables/erasures/meta_ledger.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
@@ -195,6 +196,19 @@ bool s3_replica_checksum(const struct request *r, struct buf *attrs)
     return true;
 }
 
+/* A bucket that was created again is a new one. But the sites of a group have
+ * one bucket, and one that was away must not bring erased versions back. */
+static bool readmit(struct request *r, struct command_more *more)
+{
+    struct meta *m = r->store->meta;
+    struct err err = {};
+    int rc = is_from_site(r)
+                 ? 0
+                 : meta_ledger_readmit(m, r->bucket, r->key, more, &err);
+
+    return request_ok(r, rc, &err);
+}
+
 bool s3_replica_take(struct request *r, const char *minio_id,
                      struct command_more *more)
 {
@@ -206,12 +220,12 @@ bool s3_replica_take(struct request *r, const char *minio_id,
         return false;
     }
     if (s3_minio_asked(r)) {
-        return s3_minio_take(r, minio_id, more);
+        return s3_minio_take(r, minio_id, more) && readmit(r, more);
     }
     if (is_from_site(r)) {
         name_setter(r, more);
     }
-    return take_name(r, more) &&
+    return take_name(r, more) && readmit(r, more) &&
            s3_replica_judge_time(r, REPLICA_HEADER, more->replica.modified_ms);
 }
 
@@ -322,7 +336,8 @@ static void delete_one(struct request *r, struct command_more *more)
 {
     if (more->replica.how != REPLICA_MARKER ||
         (s3_replica_judge_time(r, REPLICA_HEADER, more->replica.modified_ms) &&
-         s3_replica_heed_erasures(r, &more->replica, NULL, 0))) {
+         s3_replica_heed_erasures(r, &more->replica, NULL, 0) &&
+         readmit(r, more))) {
         COMMAND(&r->command, OBJECT_DELETE, .bucket = bytes_of(r->bucket),
                 .key = bytes_of(r->key), .time_ms = r->date_ms);
         command_add_more(&r->command, 0, more);

@@ -34,6 +34,7 @@ static struct link_question question_of(const struct request *r,
     }
     return (struct link_question){.bucket = r->bucket,
                                   .key = r->key,
+                                  .rules = r->target ? r->target->links : NULL,
                                   .replica = &more->replica,
                                   .made_ms = made_ms,
                                   .attrs = r->document.data,

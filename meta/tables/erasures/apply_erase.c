@@ -292,15 +292,17 @@ static int family_of(struct step *s, uint64_t body, uint64_t *family)
 
 /* Records that the version which @r erases now leaves the data of @family to a
  * copy, or that it was the last copy of that data. */
-static int record_copy(struct step *s, const struct row *r,
-                       enum meta_erased_how how, uint64_t family)
+static int record_copy(struct step *s, const struct command_erase_share *c,
+                       const struct row *r, enum meta_erased_how how,
+                       uint64_t family)
 {
     if (how != META_ERASED_SHARED) {
         return step_run(s, SQL("UPDATE erased_copy SET last = ?3"
                                " WHERE request = ?1 AND family = ?2",
                                U64(r->id), U64(family), U64(r->versions)));
     }
-    if (r->versions >= META_ERASE_LISTED_MAX) {
+    if (r->versions >= META_ERASE_LISTED_MAX &&
+        !has_flag(c, ERASE_COUNTS_COPIES)) {
         return 0;
     }
     return step_run(
@@ -322,7 +324,7 @@ static int erase_and_count(struct step *s, const struct command_erase_share *c,
         rc = remove_erased(s, c, bucket, item, v);
     }
     if (rc == 0 && records) {
-        rc = record_copy(s, r, item->how, family);
+        rc = record_copy(s, c, r, item->how, family);
     }
     if (rc == 0 && r->versions < META_ERASE_LISTED_MAX) {
         rc = list_it(s, r, item, v);

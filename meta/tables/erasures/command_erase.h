@@ -107,7 +107,15 @@ FIELD_LIST(erase_begin, FIELD_STRUCT(erase, erase), FIELD_TIME(time_ms))
  * META_ERASED_SHARED version had, and whether the request erased its last copy.
  */
 #define ERASE_RECORDS_COPIES 32
-#define ERASE_ALL_FLAGS (2 * ERASE_RECORDS_COPIES - 1)
+/* With that flag: it does so beyond the first META_ERASE_LISTED_MAX too. */
+#define ERASE_COUNTS_COPIES 64
+#define ERASE_COUNTS_FORMAT 15
+#define ERASE_ALL_FLAGS (2 * ERASE_COUNTS_COPIES - 1)
+static inline uint32_t command_erase_flags_format(const void *flags)
+{
+    return *(const unsigned *)flags & ERASE_COUNTS_COPIES ? ERASE_COUNTS_FORMAT
+                                                          : 0;
+}
 static inline unsigned command_erase_flags(bool begin, bool end)
 {
     return ERASE_SEES_COPIES | (begin ? ERASE_BEGINS : 0) |
@@ -130,8 +138,9 @@ struct command_erase_some {
     struct command_list items; /* of struct command_erased */
 };
 FIELD_LIST(erase_some, FIELD_U64(request, FIELD_ANY),
-           FIELD_U8(flags, 0, ERASE_ALL_FLAGS), FIELD_TIME(time_ms),
-           FIELD_ITEMS(items, erased, 0, META_DELETE_MAX))
+           FIELD_U8(flags, 0, ERASE_ALL_FLAGS,
+                    .format = command_erase_flags_format),
+           FIELD_TIME(time_ms), FIELD_ITEMS(items, erased, 0, META_DELETE_MAX))
 
 /* One partition's part of an ERASE_SOME that lists versions from several
  * partitions. @some has only the items of that partition. The answer's

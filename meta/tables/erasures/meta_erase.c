@@ -206,13 +206,32 @@ int meta_erase_running(struct meta *m, uint64_t after, size_t max,
                    out, count, err);
 }
 
+/* A bucket's id contains the entry of the log that has created it. */
+static_assert(META_IDS_PER_ENTRY == 1024);
+#define OF_FORMER_BUCKET                                           \
+    "EXISTS (SELECT 1 FROM bucket b WHERE b.name = erasure.bucket" \
+    " AND erasure.entry BETWEEN 1 AND b.id / 1024 - 1)"
+
+int meta_erase_date(struct meta *m, uint64_t request, uint64_t modified_ms,
+                    struct meta_erase_date *out, struct err *err)
+{
+    struct query q = meta_query_as(
+        meta_first(m), READ_LOCAL, err,
+        SQL("SELECT created, " OF_FORMER_BUCKET " FROM erasure WHERE id = ?1",
+            U64(request)));
+
+    *out = (struct meta_erase_date){.earliest_ms = modified_ms};
+    return QUERY_ROW(q, nullptr, TO(out->earliest_ms), TO(out->is_former));
+}
+
 int meta_erase_of_bucket(struct meta *m, const char *bucket, uint64_t since_ms,
                          struct meta_erase **out, size_t *count,
                          struct err *err)
 {
     return list_of(m, !WITH_DIGESTS,
                    SQL(ERASURES " WHERE bucket = ?1 AND selector <> ?2"
-                                " AND state <= 3 AND max(created, done) >= ?3",
+                                " AND state <= 3 AND max(created, done) >= ?3"
+                                " AND NOT " OF_FORMER_BUCKET,
                        STRING(bucket), U64(META_ERASE_POLICY), U64(since_ms)),
                    out, count, err);
 }
@@ -379,6 +398,18 @@ int meta_erased_find(struct meta *m, const char *bucket, struct meta_erased *e,
     return rc != 0 || found ? rc : ERR_NOT_FOUND;
 }
 
+int meta_erased_may_have(struct meta *m, const struct meta_erase *e,
+                         const char *key, bool *has, struct err *err)
+{
+    int rc = query_has(meta_query(meta_at_key(m, e->bucket, key), err,
+                                  SQL("SELECT 1" LISTED_BY " AND d.key = ?2",
+                                      U64(e->id), STRING_BLOB(key))),
+                       has);
+
+    *has |= e->versions > META_ERASE_LISTED_MAX;
+    return rc;
+}
+
 int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
                       struct err *err)
 {
@@ -389,13 +420,22 @@ int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
     return query_has(q, has);
 }
 
+#define LEFT_FAMILIES                                          \
+    " FROM erasure o CROSS JOIN erased_copy c WHERE o.id = ?1" \
+    " AND c.request = iif(o.selector = 7, o.version, o.id)"
+
+/* Within the list, its marks count, because a restore brings back only those,
+ * and earlier releases have nothing else. */
 int meta_erased_shared(struct meta *m, uint64_t id, struct meta_shared *out,
                        struct err *err)
 {
     const struct sql_value shared = U64(META_ERASED_SHARED);
-    int rc = meta_sum(
-        m, false, err, &out->count,
-        SQL("SELECT count(*)" LISTED_BY " AND how = ?2", U64(id), shared));
+    const struct sql_value listed = U64(META_ERASE_LISTED_MAX);
+    int rc = meta_sum(m, false, err, &out->count,
+                      SQL("SELECT (SELECT count(*)" LISTED_BY " AND how = ?2)"
+                          " + (SELECT count(*)" LEFT_FAMILIES
+                          " AND c.n >= ?3 AND c.n < o.versions)",
+                          U64(id), shared, listed));
 
     out->then_erased = 0;
     if (rc != 0 || out->count == 0) {
@@ -403,11 +443,11 @@ int meta_erased_shared(struct meta *m, uint64_t id, struct meta_shared *out,
     }
     return meta_sum(
         m, false, err, &out->then_erased,
-        SQL("SELECT count(*)" LISTED_BY " AND how = ?2"
-            " AND d.n IN (SELECT c.n FROM erasure o CROSS JOIN erased_copy c"
-            " WHERE o.id = ?1 AND c.request = iif(o.selector = 7, o.version,"
-            " o.id) AND c.last < o.versions)",
-            U64(id), shared));
+        SQL("SELECT count(DISTINCT c.n)" LEFT_FAMILIES
+            " AND c.last < o.versions"
+            " AND (c.n >= ?3 OR EXISTS (SELECT 1 FROM erased d"
+            " WHERE d.request = c.request AND d.n = c.n AND d.how = ?2))",
+            U64(id), shared, listed));
 }
 
 static void copy_row(sqlite3_stmt *s, void *row)
@@ -424,10 +464,6 @@ static void copy_drop(void *row)
     free(c->bucket);
     free(c->key);
 }
-
-#define LEFT_FAMILIES                                          \
-    " FROM erasure o CROSS JOIN erased_copy c WHERE o.id = ?1" \
-    " AND c.request = iif(o.selector = 7, o.version, o.id)"
 
 int meta_erased_copies(struct meta *m, uint64_t id, size_t max, bool *is_known,
                        struct meta_copy_name **out, size_t *count,
@@ -449,12 +485,12 @@ int meta_erased_copies(struct meta *m, uint64_t id, size_t max, bool *is_known,
             meta_partition(m, i), err,
             SQL("WITH f AS (SELECT c.family" LEFT_FAMILIES "),"
                 " b AS (SELECT id FROM body WHERE id IN f"
-                " UNION SELECT body FROM twin WHERE family IN f)"
-                " SELECT DISTINCT bucket.name, v.key FROM"
-                " (SELECT bucket, key FROM version WHERE body IN b"
-                " UNION ALL SELECT bucket, key FROM history WHERE body IN b) v"
-                " CROSS JOIN bucket ON bucket.id = v.bucket"
-                " LIMIT iif(EXISTS (SELECT 1 FROM b), ?2, 0)",
+                " UNION SELECT body FROM twin WHERE family IN f),"
+                " v AS (SELECT bucket, key FROM version WHERE body IN b"
+                " UNION ALL SELECT bucket, key FROM history WHERE body IN b"
+                " LIMIT (SELECT ifnull(sum(refs), 0) FROM body WHERE id IN b))"
+                " SELECT DISTINCT bucket.name, v.key FROM v"
+                " CROSS JOIN bucket ON bucket.id = v.bucket LIMIT ?2",
                 U64(id), U64(max - *count)));
 
         rc = QUERY_MORE_ROWS(q, copy_row, copy_drop, out, count);

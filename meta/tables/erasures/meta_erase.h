@@ -111,11 +111,22 @@ int meta_erase_pending(struct meta *m, uint64_t after, size_t max,
 int meta_erase_running(struct meta *m, uint64_t after, size_t max,
                        struct meta_erase **out, size_t *count, struct err *err);
 /* Lists the requests that people have made in @bucket, unless they were
- * cancelled, or had finished before @since_ms. @digest is not valid. */
+ * cancelled, had finished before @since_ms, or were for a former bucket of that
+ * name. @digest is not valid. */
 int meta_erase_of_bucket(struct meta *m, const char *bucket, uint64_t since_ms,
                          struct meta_erase **out, size_t *count,
                          struct err *err);
 void meta_erase_free_all(struct meta_erase *list, size_t count);
+
+struct meta_erase_date {
+    uint64_t earliest_ms; /* the version was not erased before this time */
+    bool is_former;       /* its bucket has since been created again */
+};
+/* Dates the erasure of a version by @request, as the ledger names it. Without
+ * such a request here, only the version's own time is known. */
+[[nodiscard]] int meta_erase_date(struct meta *m, uint64_t request,
+                                  uint64_t modified_ms,
+                                  struct meta_erase_date *out, struct err *err);
 
 /* Gets the number of the newest interim receipt of @request, and how many
  * versions that counts. Both are 0 if there is none. */
@@ -137,6 +148,11 @@ void meta_erased_free(struct meta_erased *list, size_t count);
  * server's copy. */
 int meta_erased_find(struct meta *m, const char *bucket, struct meta_erased *e,
                      uint64_t *request, struct err *err);
+/* Sets *@has to whether the list of @e has a version of @key, or is cut. */
+[[nodiscard]] int meta_erased_may_have(struct meta *m,
+                                       const struct meta_erase *e,
+                                       const char *key, bool *has,
+                                       struct err *err);
 /* Sets *@has to whether an erasure was ever requested in @bucket. */
 int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
                       struct err *err);
@@ -156,8 +172,8 @@ struct meta_copy_name {
 };
 /* Lists up to @max keys with a version that still has data which a request has
  * left to a copy. *@is_known is false if the catalogue has no record of that
- * data. This reads all versions of the store, so ask only if there were copies.
- */
+ * data. An index by data would cost every PUT. So a partition that still has
+ * the data is scanned, up to the last version that uses it. */
 [[nodiscard]] int meta_erased_copies(struct meta *m, uint64_t id, size_t max,
                                      bool *is_known,
                                      struct meta_copy_name **out, size_t *count,

@@ -39,6 +39,31 @@ int meta_ledger_find(struct meta *m, const struct meta_identity *v,
     return find_fact(m, v, meta_identity_id(v), request, err);
 }
 
+int meta_ledger_date(struct meta *m, const struct meta_identity *v,
+                     struct meta_erase_date *out, struct err *err)
+{
+    uint64_t request;
+    int rc = meta_ledger_find(m, v, &request, err);
+
+    return rc != 0 ? rc : meta_erase_date(m, request, v->modified_ms, out, err);
+}
+
+int meta_ledger_readmit(struct meta *m, const char *bucket, const char *key,
+                        struct command_more *more, struct err *err)
+{
+    constexpr uint32_t FORMAT_READMITS = 15;
+    const struct meta_identity v = {.bucket = bucket,
+                                    .key = key,
+                                    .version = more->replica.name,
+                                    .modified_ms = more->replica.modified_ms};
+    struct meta_erase_date date = {};
+    int rc = meta_ledger_date(m, &v, &date, err);
+
+    more->readmitted =
+        rc == 0 && date.is_former && meta_format(m) >= FORMAT_READMITS;
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
 int meta_ledger_find_returned(struct meta *m, const struct meta_identity *v,
                               uint64_t *request, struct err *err)
 {

@@ -11,6 +11,7 @@
 struct err;
 struct meta;
 struct meta_erase;
+struct meta_erase_date;
 
 /* A version, as far as its ids depend on it. The texts are borrowed. */
 struct meta_identity {
@@ -24,6 +25,17 @@ struct ledger_id meta_identity_id(const struct meta_identity *v);
  * Returns ERR_NOT_FOUND, without a message, if it is not erased. */
 int meta_ledger_find(struct meta *m, const struct meta_identity *v,
                      uint64_t *request, struct err *err);
+/* Like meta_ledger_find, but it dates that request. */
+[[nodiscard]] int meta_ledger_date(struct meta *m,
+                                   const struct meta_identity *v,
+                                   struct meta_erase_date *out,
+                                   struct err *err);
+/* Sets @more->readmitted if only a former bucket of that name has erased the
+ * replica in @more, and all servers know that option. */
+[[nodiscard]] int meta_ledger_readmit(struct meta *m, const char *bucket,
+                                      const char *key,
+                                      struct command_more *more,
+                                      struct err *err);
 /* Erases @v unless it is locked, as LEDGER_ERASE does. */
 int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
                       uint64_t request, bool reveals, struct err *err);

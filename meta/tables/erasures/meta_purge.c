@@ -8,10 +8,12 @@
 #include "base/mem.h"
 #include "meta/command/partition.h"
 #include "meta/command/values.h"
+#include "meta/propose.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "meta/tables/objects/meta_bundle.h"
+#include "meta/tables/replication/command_folder.h"
 
 /* Bodies that one read looks at, so that it does not hold back a checkpoint. */
 #define SEARCH_BODIES 20000
@@ -226,4 +228,31 @@ int meta_garbage_upto(struct meta *one, uint64_t last, size_t max,
     *out = NULL;
     *count = 0;
     return meta_garbage_append(q, one, out, count);
+}
+
+int meta_purge_folders(struct meta *m, bool *are_gone, struct err *err)
+{
+    constexpr uint32_t FORMAT_FORGETS = 15;
+    constexpr uint32_t ROWS_AT_ONCE = 10000; /* they take a few milliseconds */
+    bool had_any = false;
+
+    if (meta_format(m) < FORMAT_FORGETS) {
+        return 0;
+    }
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        struct meta *one = meta_partition(m, i);
+        bool has = false;
+        int rc = query_has(
+            meta_query(one, err, SQL("SELECT 1 FROM left_folder LIMIT 1")),
+            &has);
+        if (rc == 0 && has) {
+            rc = PROPOSE(one, err, FOLDERS_FORGET, .rows = ROWS_AT_ONCE);
+        }
+        if (rc != 0) {
+            return rc;
+        }
+        had_any |= has;
+    }
+    *are_gone = !had_any;
+    return 0;
 }

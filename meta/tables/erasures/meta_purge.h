@@ -96,4 +96,9 @@ int meta_garbage_upto(struct meta *one, uint64_t last, size_t max,
                       struct meta_garbage **out, size_t *count,
                       struct err *err);
 
+/* Removes some notes of folders (command_folder.h) from each partition, unless
+ * a server still reads them. Sets *@are_gone if there were none. */
+[[nodiscard]] int meta_purge_folders(struct meta *m, bool *are_gone,
+                                     struct err *err);
+
 #endif

@@ -298,7 +298,7 @@ static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
     if (rc == 0) {
         rc = move_is_gone(s, bucket, &gone);
     }
-    if (rc == 0 && !gone) {
+    if (rc == 0 && !gone && !s->c->more.readmitted) {
         rc = ledger_has_replica(s, &gone);
     }
     if (!bucket_takes_replica(s)) {

@@ -1,15 +1,12 @@
-/* command_folder.h: notes the folders in which a bucket has deleted versions
- * whose replicas may stay.
+/* command_folder.h: the notes of folders that release 0.8.0 has kept.
  *
- * The folders of the key "a/b/c" are "a" and "a/b". A store that takes keys for
- * paths may omit a folder's replicas from its listings, and nothing else here
- * remembers a deleted version (store/remotes/links/link_unlisted.h).
+ * Nothing reads them. But that release's log must replay, and its servers must
+ * have the same rows as the others during an upgrade.
  *
- * The table left_folder has a row for each such folder, with the hash of its
- * name (command_replica_key), in the partition of the deleted key. The rows go
- * only with their bucket, because the replicas can stay as long.
- *
- * A partition notes folders only if the bucket has a row for the empty name.
+ * The table left_folder has the hash (command_replica_key) of each folder in
+ * which a bucket has deleted a version whose replica may stay: "a" and "a/b"
+ * for the key "a/b/c". A partition notes folders only if the bucket has a row
+ * for the empty name.
  *
  * Pure functions. Threads: any.
  */
@@ -18,20 +15,17 @@
 
 #include "meta/tables/replication/command_link.h"
 
-/* The deepest folder that has a row of its own. One command deletes up to 1,000
- * versions, and each key can have 511 folders, which would take seconds. */
-#define META_FOLDER_DEPTH_MAX 32
-
-/* Returns how many of the @len bytes of the folder @name its row stands for.
- * Deeper folders share one row, whose name ends with the slash after their
- * ancestor at META_FOLDER_DEPTH_MAX. */
-size_t command_folder_noted_len(const void *name, size_t len);
-
 /* From now on, the partition notes the bucket's folders, even while the bucket
  * has no link. Fails with ERR_NO_BUCKET. */
 struct command_folders_note {
     struct command_bytes bucket;
 };
 FIELD_LIST(folders_note, FIELD_BUCKET(bucket))
+
+/* Removes up to @rows notes from the partition to which it is proposed. */
+struct command_folders_forget {
+    uint32_t rows;
+};
+FIELD_LIST(folders_forget, FIELD_U32(rows, 1, UINT16_MAX))
 
 #endif

@@ -41,7 +41,8 @@ enum meta_fate {
     META_FATE_REMOVED,
     META_FATE_REMOVING, /* and a removal of its key is not yet replicated */
     META_FATE_ERASED,   /* an erasure here may cover it, so it is not wanted */
-    /* It was here, and an erasure certainly covers it. */
+    /* It was here, and an erasure that binds the other site certainly covers
+       it. */
     META_FATE_SURELY_ERASED,
     META_FATE_EXPIRED, /* by the bucket's policy; meta_fate_of cannot tell */
     META_FATES

@@ -348,6 +348,10 @@ static int compare(struct turn *t, struct err *err)
     c->failure = &t->place->failure;
     rc = link_ask_lifecycle(c, err);
     if (rc == 0) {
+        rc = link_erasure_bounds(t->checker->store, t->link->bucket,
+                                 t->link->rules, &c->bounds, err);
+    }
+    if (rc == 0) {
         rc = meta_erase_of_bucket(t->checker->store->meta, t->link->bucket,
                                   s->resolved_ms, &c->erasures,
                                   &c->erasure_count, err);

@@ -13,7 +13,6 @@
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
 #include "store/remotes/links/link_heal.h"
-#include "store/remotes/links/link_unlisted.h"
 #include "store/store.h"
 
 #define PAUSE_MS 5      /* between pages: clients go first */
@@ -28,8 +27,6 @@ struct listings {
     struct s3_versions there;
     size_t there_at;
     bool there_ends;
-    struct link_search search;
-    bool omits;       /* the remote's listing may omit what an erasure covers */
     bool sets_aside;  /* the last key was set aside */
     bool is_at_newer; /* the last key was left to the next check */
 };
@@ -202,8 +199,6 @@ static int compare_key(struct listings *l, const char *key, struct err *err)
     int rc = take_here(l, key, &p, &more_here, err);
 
     rc = rc == 0 ? take_there(l, key, &p, &more_there, err) : rc;
-    c->doubts |=
-        l->omits && p.there.count > 0 && link_unlisted_below(&l->search, key);
     l->is_at_newer = more_here + more_there == 0 && is_newer(c, &p);
     if (rc == 0 && !l->is_at_newer) {
         rc = compare_pairs(c, key, &p, more_here, more_there, err);
@@ -237,7 +232,6 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
     struct listings l = {
         .comparison = c,
         .prefix = prefix,
-        .search = link_search_of(c),
         .here = meta_cursor_versions(c->transfer.store->meta,
                                      c->transfer.bucket, prefix),
         .there.next_key = *after != NULL ? mem_strdup(*after) : NULL};
@@ -250,7 +244,6 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
     l.here.query.with_tags = true; /* to learn which versions are erased */
     l.here.before_page = go_on;
     l.here.arg = &l;
-    l.omits = c->erasure_count > 0 && link_unlisted_is_possible(&l.search);
     while ((rc = next_key(&l, &key, err)) == 0 && key != NULL) {
         /* A store that lists out of order must not turn the check back. */
         bool ahead = *after == NULL || strcmp(key, *after) > 0;
@@ -267,7 +260,6 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
         meta_cursor_skip_rest(&l.here); /* it is for the next step */
     }
     rc = meta_cursor_close(&l.here, rc, err);
-    c->doubts |= rc == 0 && l.omits && link_unlisted_above(&l.search, prefix);
     *end = rc == 0 && key == NULL;
     free(key);
     s3_versions_free(&l.there);

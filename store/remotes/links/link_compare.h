@@ -39,6 +39,7 @@ struct link_comparison {
     /* The requests that no check has yet resolved at the remote. */
     struct meta_erase *erasures;
     size_t erasure_count;
+    struct link_bounds bounds;
     bool doubts; /* Output: it may have left a version that one covers. */
     bool force;
     bool heals; /* it asks the drives for each version's shards */
@@ -60,8 +61,6 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
 int link_examine(struct link_comparison *c, struct link_pairs *p,
                  struct err *err);
 
-/* Returns the search for the requests of @c, from which it borrows. */
-struct link_search link_search_of(const struct link_comparison *c);
 /* Deletes those of the remote's unpaired versions that an erasure here covers
  * (link_leftover.h).
  */

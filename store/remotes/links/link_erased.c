@@ -20,19 +20,6 @@ struct sweep {
         object_is_next; /* of those that stay so far, an object is the newest */
 };
 
-struct link_search link_search_of(const struct link_comparison *c)
-{
-    const struct link_transfer *t = &c->transfer;
-
-    return (struct link_search){.store = t->store,
-                                .client = t->client,
-                                .bucket = t->bucket,
-                                .remote_bucket = t->rules->bucket,
-                                .own_site = t->shared->own_site,
-                                .requests = c->erasures,
-                                .request_count = c->erasure_count};
-}
-
 static int delete_there(struct sweep *s, const struct s3_version *v,
                         bool *stays, struct err *err)
 {
@@ -86,7 +73,14 @@ static int is_left(const struct sweep *s, const struct s3_version *v, bool *is,
                    struct err *err)
 {
     const struct link_transfer *t = &s->c->transfer;
-    const struct link_search search = link_search_of(s->c);
+    const struct link_search search = {.store = t->store,
+                                       .client = t->client,
+                                       .bucket = t->bucket,
+                                       .remote_bucket = t->rules->bucket,
+                                       .own_site = t->shared->own_site,
+                                       .bounds = s->c->bounds,
+                                       .requests = s->c->erasures,
+                                       .request_count = s->c->erasure_count};
     struct meta *m = t->store->meta;
     struct link_leftover left;
     bool owed = false;

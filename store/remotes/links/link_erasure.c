@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/number.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
@@ -61,10 +62,10 @@ static int first_linked(struct store *store, const struct s3_replication *rules,
 }
 
 /* A group links its buckets again when a site leaves or returns. Erasures bind
- * a site that returns, but not the data that a new one brings. So this dates
- * @rules back to when the last of the present sites first joined. */
-static int date_back(struct store *store, const char *bucket,
-                     struct s3_replication *rules, struct err *err)
+ * a site that returns, but not the data that a new one brings. */
+int link_erasure_bounds(struct store *store, const char *bucket,
+                        const struct s3_replication *rules,
+                        struct link_bounds *out, struct err *err)
 {
     struct link_destinations all;
     uint64_t since_ms = 0;
@@ -77,8 +78,9 @@ static int date_back(struct store *store, const char *bucket,
         rc = first_linked(store, rules, &all, rules->options.previous,
                           &since_ms, err);
     }
-    if (rc == 0 && since_ms < rules->since_ms) {
-        rules->since_ms = since_ms;
+    if (rc == 0) {
+        out->replicas_ms = smaller_u64(since_ms, rules->since_ms);
+        out->all_ms = rules->options.group ? out->replicas_ms : rules->since_ms;
     }
     link_destinations_free(&all);
     return rc;
@@ -95,6 +97,7 @@ int link_erasure_covers(struct store *store, const char *bucket,
                                       .time_ms = entry->modified_ms,
                                       .attrs = entry->attrs,
                                       .attrs_len = entry->attrs_len};
+    struct link_bounds bounds = {};
     uint64_t *ids;
     size_t count;
     int rc = meta_erasures_since(store->meta, bucket, entry->name,
@@ -104,10 +107,10 @@ int link_erasure_covers(struct store *store, const char *bucket,
     if (rc == 0 && count > 0) {
         rc = read_rules(store, bucket, &rules, err);
     }
-    if (rc == 0 && rules.options.group) {
-        rc = date_back(store, bucket, &rules, err);
+    if (rc == 0 && rules.ordered) {
+        rc = link_erasure_bounds(store, bucket, &rules, &bounds, err);
     }
-    evidence.bound_since_ms = rules.since_ms;
+    evidence.bound_since_ms = bounds.all_ms;
     for (size_t i = 0; i < count && rc == 0 && rules.ordered && !*covered;
          i++) {
         struct meta_erase e;

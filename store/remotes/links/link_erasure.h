@@ -20,6 +20,19 @@ struct meta_list_entry;
 struct s3_replication;
 struct store;
 
+/* Which erasures travel over a link. An older one may have been meant to clear
+ * replicas away, so it must not reach their originals. */
+struct link_bounds {
+    /* Those since the link was made, or the sites of its group first joined. */
+    uint64_t all_ms;
+    /* Those since the bucket first replicated to that destination travel to
+     * the versions that are replicas there. */
+    uint64_t replicas_ms;
+};
+[[nodiscard]] int link_erasure_bounds(struct store *store, const char *bucket,
+                                      const struct s3_replication *rules,
+                                      struct link_bounds *out, struct err *err);
+
 /* Sets *@covered to whether an erasure covers the replica @e, which is arriving
  * in @bucket. The time of @e must be by this cluster's clock. Only erasures
  * count that were requested while the bucket had its present link, or since the

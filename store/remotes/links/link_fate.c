@@ -9,7 +9,9 @@
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/erasures/meta_ledger.h"
 #include "policy/store_policy.h"
+#include "store/documents/s3_replication.h"
 #include "store/erase/erase_coverage.h"
+#include "store/remotes/links/link_erasure.h"
 #include "store/store.h"
 
 static const char *const texts[META_FATES] = {
@@ -47,6 +49,18 @@ enum erase_evidence_kind link_fate_evidence(enum meta_fate fate)
                                      : EVIDENCE_PERHAPS_HERE;
 }
 
+/* Gets the time from which erasures here bind the asker. All do if the version
+ * was made here, because the asker then has a replica. */
+static int find_bounds(struct store *store, const struct link_question *q,
+                       struct link_bounds *out, struct err *err)
+{
+    out->all_ms = q->replica->site == q->replica->here ? 0 : UINT64_MAX;
+    if (out->all_ms == 0 || q->rules == nullptr || !q->rules->options.both) {
+        return 0;
+    }
+    return link_erasure_bounds(store, q->bucket, q->rules, out, err);
+}
+
 /* The ledger lacks a version that was deleted before the request, has not
  * arrived, or was erased by an earlier release. */
 static int heed_erasures(struct store *store, const struct link_question *q,
@@ -56,23 +70,33 @@ static int heed_erasures(struct store *store, const struct link_question *q,
                                     .key = q->key,
                                     .version = q->replica->name,
                                     .modified_ms = q->replica->modified_ms};
-    const struct erase_evidence evidence = {.kind = link_fate_evidence(*fate),
-                                            .key = q->key,
-                                            .version = v.version,
-                                            .time_ms = q->made_ms,
-                                            .attrs = q->attrs,
-                                            .attrs_len = q->attrs_len,
-                                            .dated_ms = v.modified_ms};
+    struct erase_evidence evidence = {.kind = link_fate_evidence(*fate),
+                                      .key = q->key,
+                                      .version = v.version,
+                                      .time_ms = q->made_ms,
+                                      .attrs = q->attrs,
+                                      .attrs_len = q->attrs_len,
+                                      .dated_ms = v.modified_ms};
     enum erase_coverage coverage;
     struct meta_erase *list = NULL;
-    uint64_t request;
+    bool in_group = q->rules != nullptr && q->rules->options.group;
+    struct meta_erase_date date = {.earliest_ms = v.modified_ms};
     size_t count = 0;
-    int rc = meta_ledger_find(store->meta, &v, &request, err);
+    struct link_bounds bounds;
+    int rc = find_bounds(store, q, &bounds, err);
 
-    if (rc != ERR_NOT_FOUND) {
-        *fate = META_FATE_SURELY_ERASED;
+    if (rc == 0 && *fate != META_FATE_SURELY_ERASED) {
+        rc = meta_ledger_date(store->meta, &v, &date, err);
+    }
+    if (rc != 0 && rc != ERR_NOT_FOUND) {
         return rc;
     }
+    if (rc == 0 && (in_group || !date.is_former)) {
+        bool binds = date.earliest_ms >= bounds.all_ms;
+        *fate = binds ? META_FATE_SURELY_ERASED : META_FATE_ERASED;
+        return 0;
+    }
+    evidence.bound_since_ms = bounds.all_ms;
     /* The other partitions have only what was done. */
     rc = meta_erase_of_bucket(meta_partition(store->meta, 0), q->bucket, 0,
                               &list, &count, err);
@@ -106,7 +130,7 @@ int link_fate(struct store *store, const struct link_question *q,
     int rc =
         meta_fate_of(store->meta, q->bucket, q->key, q->replica, &fate, err);
 
-    if (rc == 0 && fate != META_FATE_PRESENT && fate < META_FATE_ERASED) {
+    if (rc == 0 && fate != META_FATE_PRESENT) {
         rc = heed_erasures(store, q, &fate, err);
         if (fate < META_FATE_ERASED && has_expired(store, q)) {
             fate = META_FATE_EXPIRED;

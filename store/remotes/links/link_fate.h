@@ -13,12 +13,14 @@
 #include "meta/tables/replication/meta_mend.h"
 #include "store/erase/erase_coverage.h"
 
+struct s3_replication;
 struct store;
 struct store_policy;
 struct store_version;
 
 struct link_question {
     const char *bucket, *key;
+    const struct s3_replication *rules; /* of the bucket's link, or NULL */
     const struct command_replica *replica;
     uint64_t made_ms; /* by this store's clock, if the asker has told its age */
     const void *attrs; /* the version's metadata; they may be malformed */

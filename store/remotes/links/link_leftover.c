@@ -83,11 +83,14 @@ static int judge_own_version(const struct link_search *s,
                                                                            : rc;
 }
 
-/* Sets *@settled if this store has erased the version, or still has it. */
+/* Sets *@settled if this bucket has erased the version since @bound_ms, or
+ * still has it. */
 static int judge_identity(const struct link_search *s,
-                          const struct s3_version *v, struct link_leftover *l,
-                          bool *settled, struct err *err)
+                          const struct s3_version *v, uint64_t bound_ms,
+                          struct link_leftover *l, bool *settled,
+                          struct err *err)
 {
+    struct meta_erase_date date;
     int rc;
 
     if (l->identity.version == 0) {
@@ -102,10 +105,18 @@ static int judge_identity(const struct link_search *s,
         rc = find_in_receipts(s, v, l, err);
     }
     if (rc == 0) {
+        rc = meta_erase_date(s->store->meta, l->request,
+                             l->identity.modified_ms, &date, err);
+    }
+    if (rc != 0) {
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    }
+    l->is_too_old = date.is_former || date.earliest_ms < bound_ms;
+    if (!l->is_too_old) {
         l->kind = LEFTOVER_ERASED;
         *settled = true;
     }
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return 0;
 }
 
 /* ---- by the selectors ---- */
@@ -227,7 +238,13 @@ static int judge_metadata(const struct link_search *s,
     bool settled = false;
     enum erase_evidence_kind kind = EVIDENCE_ANY_REPLICA;
     bool signed_here = read_source(s, head, id);
-    int rc = signed_here ? judge_identity(s, v, l, &settled, err) : 0;
+    bool is_replica =
+        signed_here ||
+        strcmp(http_response_text(head, "x-amz-replication-status"),
+               "REPLICA") == 0;
+    int rc = is_replica
+                 ? judge_identity(s, v, s->bounds.replicas_ms, l, &settled, err)
+                 : 0;
 
     if (rc == 0 && signed_here && !settled) {
         rc = weigh_source(s, id, &kind, err);
@@ -276,8 +293,9 @@ int link_leftover_judge(const struct link_search *s, const struct s3_version *v,
                      .key = v->key,
                      .version = version_name_of(id, strlen(id)),
                      .modified_ms = v->time_ms}};
-    rc = judge_identity(s, v, out, &settled, err);
-    if (rc != 0 || settled || !is_candidate(s, v)) {
+    rc = judge_identity(s, v, s->bounds.all_ms, out, &settled, err);
+    if (rc != 0 || settled || v->is_marker ||
+        !(out->is_too_old || is_candidate(s, v))) {
         return rc;
     }
     rc = s3_client_head_version(s->client, s->remote_bucket, v->key, v->version,

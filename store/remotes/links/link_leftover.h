@@ -16,6 +16,7 @@
 #define GODWIT_STORE_LINK_LEFTOVER_H
 
 #include "meta/tables/erasures/meta_ledger.h"
+#include "store/remotes/links/link_erasure.h"
 
 struct meta_erase;
 struct s3_client;
@@ -26,7 +27,8 @@ struct link_search {
     struct store *store;
     struct s3_client *client;
     const char *bucket, *remote_bucket;
-    uint64_t own_site; /* replica_site */
+    uint64_t own_site;         /* replica_site */
+    struct link_bounds bounds; /* zeroed by a search that deletes nothing */
     /* The requests whose selectors are to be resolved at the remote. */
     const struct meta_erase *requests;
     size_t request_count;
@@ -45,6 +47,7 @@ struct link_leftover {
         LEFTOVER_ERASED    /* it was erased here */
     } kind;
     uint64_t request;
+    bool is_too_old; /* it was erased here, but before the bound that applies */
     struct meta_identity identity; /* of the last two kinds */
 };
 

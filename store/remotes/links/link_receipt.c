@@ -3,12 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/text.h"
-#include "client/s3_abilities.h"
 #include "client/s3_client.h"
+#include "client/xml_walk.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
@@ -21,7 +22,6 @@
 #include "store/remotes/links/link_check.h"
 #include "store/remotes/links/link_erasure.h"
 #include "store/remotes/links/link_leftover.h"
-#include "store/remotes/links/link_unlisted.h"
 #include "store/store.h"
 
 #define DATE_STEP_MS 1000 /* of the header Date */
@@ -29,7 +29,7 @@
 #define LIST_MS 20000     /* for all pages of a listing */
 
 /* Of two verdicts, the later one in this list counts. */
-enum verdict { NONE, CONFIRMED, UNKNOWN, INCOMPLETE, PENDING, VERDICTS };
+enum verdict { NONE, CONFIRMED, SENT, UNKNOWN, INCOMPLETE, PENDING, VERDICTS };
 
 /* A present destination of the bucket. */
 struct site {
@@ -37,7 +37,7 @@ struct site {
     struct s3_client *client; /* NULL if its secret cannot be read */
     bool restored;            /* from a backup, since the request */
     bool passes_on;           /* to a store that this one does not ask */
-    bool has_hiding_key;      /* in its listing (link_unlisted_below) */
+    bool is_godwit;
     enum verdict verdict;
 };
 
@@ -108,6 +108,7 @@ static void ask(struct inquiry *q, struct site *s)
         return;
     }
     q->answers++;
+    s->is_godwit = http_response_header(&r, REPLICA_SITE_HEADER) != nullptr;
     backlog = http_response_header(&r, REPLICA_BACKLOG_HEADER);
     s->restored = http_response_header(&r, REPLICA_RESTORED_HEADER) != NULL;
     onward = http_response_header(&r, REPLICA_DESTINATIONS_HEADER);
@@ -127,15 +128,12 @@ static void ask(struct inquiry *q, struct site *s)
 
 /* ---- what a remote lists ---- */
 
-static bool has_keys(const struct meta_erase *e)
-{
-    return e->selector == META_ERASE_KEY || e->selector == META_ERASE_PREFIX;
-}
-
 /* A remote is not told of keys that the link has never covered. */
 static bool may_have_keys(const struct inquiry *q)
 {
-    bool may = s3_replication_removes(&q->rules, q->e->key, true);
+    bool by_name =
+        q->e->selector == META_ERASE_KEY || q->e->selector == META_ERASE_PREFIX;
+    bool may = !by_name || s3_replication_removes(&q->rules, q->e->key, true);
 
     for (size_t i = 0;
          i < q->rules.count && q->e->selector == META_ERASE_PREFIX; i++) {
@@ -174,24 +172,18 @@ static enum verdict leave_to_check(const struct inquiry *q,
     return PENDING;
 }
 
-static struct link_search search_of(const struct inquiry *q,
-                                    const struct site *s)
-{
-    return (struct link_search){.store = q->store,
-                                .client = s->client,
-                                .bucket = q->e->bucket,
-                                .remote_bucket = q->rules.bucket,
-                                .own_site = q->own_site,
-                                .requests = q->e,
-                                .request_count = 1};
-}
-
 /* Returns NONE if @v is nothing that the erasure has left. */
 static enum verdict judge_listed(const struct inquiry *q, const struct site *s,
                                  const struct s3_version *v)
 {
     const struct meta_erase *e = q->e;
-    const struct link_search search = search_of(q, s);
+    const struct link_search search = {.store = q->store,
+                                       .client = s->client,
+                                       .bucket = e->bucket,
+                                       .remote_bucket = q->rules.bucket,
+                                       .own_site = q->own_site,
+                                       .requests = e,
+                                       .request_count = 1};
     struct link_leftover left;
     struct err err = {{0}};
 
@@ -230,19 +222,13 @@ static bool is_last_page(const struct meta_erase *e,
 }
 
 /* Looks through the remote's versions for one that the erasure has left. */
-static enum verdict search(const struct inquiry *q, struct site *s)
+static enum verdict search(const struct inquiry *q, const struct site *s)
 {
-    const struct link_search where = search_of(q, s);
     uint64_t end_ms = clock_mono_ms() + LIST_MS;
     struct s3_versions page = {.count = 0};
     enum verdict verdict = NONE;
     size_t next = 0;
-    bool omits;
 
-    if (has_keys(q->e) && !may_have_keys(q)) {
-        return CONFIRMED;
-    }
-    omits = link_unlisted_is_possible(&where);
     for (bool listed = false; verdict == NONE; listed = true) {
         const struct s3_list_versions l = {.bucket = q->rules.bucket,
                                            .prefix = q->e->key,
@@ -255,9 +241,7 @@ static enum verdict search(const struct inquiry *q, struct site *s)
         } else if (clock_mono_ms() >= end_ms) {
             verdict = judge_too_large(q, s);
         } else if (next < page.count) {
-            const struct s3_version *v = &page.items[next++];
-            s->has_hiding_key |= omits && link_unlisted_below(&where, v->key);
-            verdict = judge_listed(q, s, v);
+            verdict = judge_listed(q, s, &page.items[next++]);
         } else if (s3_client_list_versions(s->client, &l, &more, &err) != 0) {
             verdict = UNKNOWN;
         } else {
@@ -268,6 +252,86 @@ static enum verdict search(const struct inquiry *q, struct site *s)
     }
     s3_versions_free(&page);
     return verdict;
+}
+
+/* ---- a remote's unfinished uploads ---- */
+
+struct uploads {
+    const struct inquiry *q;
+    uint64_t until_ms; /* the end of the erasure, by the remote's clock */
+    struct buf key;    /* of the upload at hand */
+    bool may_be_left, is_whole;
+};
+
+/* A rule covers only what it has found here. */
+static int weigh_upload(struct uploads *u, struct err *err)
+{
+    const struct meta_erase *e = u->q->e;
+    const struct s3_version v = {.key = (char *)u->key.data};
+
+    if (u->may_be_left || !link_leftover_may_be(e, &v) ||
+        !s3_replication_removes(&u->q->rules, v.key, true)) {
+        return 0;
+    }
+    if (e->selector == META_ERASE_POLICY) {
+        return meta_erased_may_have(u->q->store->meta, e, v.key,
+                                    &u->may_be_left, err);
+    }
+    u->may_be_left = true;
+    return 0;
+}
+
+static int see_upload(void *uploads, const char *path, const char *text,
+                      struct err *err)
+{
+    struct uploads *u = uploads;
+    uint64_t began_ms = 0;
+
+    if (text == nullptr) {
+        return 0;
+    }
+    if (text_ends(path, "/IsTruncated")) {
+        u->is_whole = strcmp(text, "false") == 0;
+    } else if (text_ends(path, "/Upload/Key")) {
+        buf_clear(&u->key);
+        if (!text_query_decode(&u->key, text, strlen(text))) {
+            return err_set(err, ERR_CORRUPT, "a key is badly encoded");
+        }
+    } else if (text_ends(path, "/Upload/Initiated")) {
+        if (u->key.len == 0 || !text_parse_iso8601(text, &began_ms)) {
+            return err_set(err, ERR_CORRUPT, "an upload is malformed");
+        }
+        return began_ms <= u->until_ms ? weigh_upload(u, err) : 0;
+    }
+    return 0;
+}
+
+/* A transfer that a restart has interrupted leaves its parts. No listing shows
+ * an upload's metadata or its sender, so it is reported, and not aborted. */
+static enum verdict search_uploads(const struct inquiry *q,
+                                   const struct site *s)
+{
+    const char *const pairs[] = {"uploads", "",        "encoding-type", "url",
+                                 "prefix",  q->e->key, nullptr};
+    const struct s3_put p = {.bucket = q->rules.bucket};
+    uint64_t asked_ms = clock_real_ms(), lead_ms = 0;
+    struct uploads u = {.q = q};
+    struct http_response r = {};
+    struct err err = {};
+
+    if (s3_client_call(s->client, "GET", &p, pairs, &r, &err) != 0) {
+        return UNKNOWN;
+    }
+    note_lead(&r, asked_ms, &lead_ms);
+    u.until_ms = ended_ms(q->e) + lead_ms + DATE_STEP_MS;
+    int rc = xml_walk(r.body.data, r.body.len, see_upload, &u, &err);
+
+    http_response_free(&r);
+    buf_free(&u.key);
+    if (u.may_be_left) {
+        return INCOMPLETE;
+    }
+    return rc == 0 && u.is_whole ? CONFIRMED : UNKNOWN;
 }
 
 /* ---- what has arrived here ---- */
@@ -323,39 +387,27 @@ static int open_site(struct inquiry *q, const char *name, struct err *err)
     return rc;
 }
 
-/* Returns true if the remote may have a replica that no search can find. */
-static bool may_hide_replicas(const struct inquiry *q, const struct site *s)
-{
-    const struct link_search search = search_of(q, s);
-
-    if (has_keys(q->e) && !may_have_keys(q)) {
-        return false;
-    }
-    return s3_abilities_may_soft_delete(s->client) || s->has_hiding_key ||
-           (q->e->selector != META_ERASE_POLICY &&
-            link_unlisted_is_possible(&search) &&
-            link_unlisted_above(&search, q->e->key));
-}
-
 /* Judges a site that is owed nothing, and has no backlog. A rule covers only
  * what it has found here, and waits for no lock. So its erasure needs a search
- * only if the queue may have missed a replica. */
-static enum verdict judge_replicas(const struct inquiry *q, struct site *s,
-                                   bool restored)
+ * only if the queue may have missed a replica.
+ *
+ * Another kind of store may keep what it does not list. So its listing can show
+ * that a replica is left, but never that none is. */
+static enum verdict judge_replicas(const struct inquiry *q,
+                                   const struct site *s, bool restored)
 {
-    const struct link_search where = search_of(q, s);
-    bool by_rule = q->e->selector == META_ERASE_POLICY;
-    enum link_unlisted_risk risk =
-        by_rule ? link_unlisted_of_rule(&where, &q->rules, q->e)
-                : UNLISTED_NEVER;
     bool is_exact =
-        by_rule && risk == UNLISTED_NEVER && !restored && !s->restored;
-    enum verdict verdict = is_exact ? CONFIRMED : search(q, s);
+        q->e->selector == META_ERASE_POLICY && !restored && !s->restored;
+    enum verdict verdict =
+        is_exact || !may_have_keys(q) ? CONFIRMED : search(q, s);
 
-    return verdict == CONFIRMED &&
-                   (risk == UNLISTED_NOW || may_hide_replicas(q, s))
-               ? UNKNOWN
-               : verdict;
+    if (verdict != CONFIRMED) {
+        return verdict;
+    }
+    if (!s->is_godwit) {
+        return SENT;
+    }
+    return may_have_keys(q) ? search_uploads(q, s) : CONFIRMED;
 }
 
 /* The order matters: a version leaves the other site's backlog only when it is
@@ -403,7 +455,7 @@ static int judge_later_link(struct inquiry *q, struct err *err)
     if (left) {
         s->verdict = INCOMPLETE;
     } else if (rc == 0 && s->client != NULL) {
-        s->verdict = search(q, s);
+        s->verdict = may_have_keys(q) ? search(q, s) : NONE;
     }
     if (rc == 0 && s->verdict <= CONFIRMED) {
         s3_client_free(s->client);
@@ -468,8 +520,9 @@ static int judge_earlier(const struct inquiry *q, struct link_receipt *out,
 int link_receipt_of(struct store *store, const struct meta_erase *e,
                     struct link_receipt *out, struct err *err)
 {
-    static const char *const words[VERDICTS] = {"none", "confirmed", "unknown",
-                                                "incomplete", "pending"};
+    static const char *const words[VERDICTS] = {
+        "none",    "confirmed",  "sent and not verified",
+        "unknown", "incomplete", "pending"};
     struct inquiry q = {.store = store, .e = e};
     struct meta_bucket bucket = {0};
     const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];

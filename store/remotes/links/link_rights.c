@@ -129,12 +129,6 @@ static void try_abilities(struct store *store, const char *remote,
                    "%s%s/%s cannot keep tags, so the replicas will have none",
                    warning->len > 0 ? "; " : "", remote, t->bucket);
     }
-    if (s3_abilities_may_soft_delete(t->client)) {
-        buf_printf(warning,
-                   "%s%s/%s may keep deleted objects (soft delete), so no "
-                   "receipt will confirm an erasure there",
-                   warning->len > 0 ? "; " : "", remote, t->bucket);
-    }
 }
 
 static void try_destination(struct store *store,

@@ -48,7 +48,6 @@
 #include "store/remotes/links/link_result.h"
 #include "store/remotes/links/link_ring.h"
 #include "store/remotes/links/link_transfer.h"
-#include "store/remotes/links/link_unlisted.h"
 #include "store/remotes/links/link_walk.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
@@ -439,11 +438,6 @@ static int follow_target(struct lane *l, bool linked, bool running,
     if (rc == 0) {
         rc = link_destinations_note(l->sender->base.store, l->bucket, &t.rules,
                                     t.remote.url, err);
-    }
-    if (rc == 0) {
-        rc = link_unlisted_prepare(l->sender->base.store, l->base.part,
-                                   l->bucket, t.remote.name, t.rules.bucket,
-                                   err);
     }
     if (rc == 0 && (l->client == NULL || t.digest != l->digest)) {
         rc = running ? ERR_BUSY : open_target(l, &t, err);

@@ -76,13 +76,17 @@ uint64_t move_erasures_find(const struct move_erasures *e, const char *key,
                                     .key = key,
                                     .version = name,
                                     .modified_ms = time_ms};
+    struct meta_erase_date date;
     uint64_t id = 0;
 
     /* If the ledger cannot be read now, the catalogue still refuses it. */
     if (e->meta != NULL && meta_ledger_find(e->meta, &v, &id, NULL) == 0 &&
-        id != LEDGER_ELSEWHERE) {
+        id != LEDGER_ELSEWHERE &&
+        meta_erase_date(e->meta, id, time_ms, &date, nullptr) == 0 &&
+        !date.is_former) {
         return id;
     }
+    id = 0;
     if (e->count > 0 && facts != NULL) {
         move_facts_attrs(facts, &attrs);
         evidence.attrs = attrs.data;

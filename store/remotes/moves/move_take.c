@@ -8,6 +8,7 @@
 #include "base/monitor/metrics.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "meta/tables/erasures/meta_ledger.h"
 #include "meta/tables/moves/command_move.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/meta_cursor.h"
@@ -207,7 +208,8 @@ static int put_parts(struct taking *t, const uint64_t *sizes, unsigned count,
     struct command_more begin = t->more;
     const struct command_more end = {.replica = t->more.replica,
                                      .ordered = t->more.ordered,
-                                     .with_rules = t->more.with_rules};
+                                     .with_rules = t->more.with_rules,
+                                     .readmitted = t->more.readmitted};
     uint8_t upload[META_UPLOAD_ID];
     struct buf command = {0};
     int rc;
@@ -311,6 +313,10 @@ int move_take(const struct move_key *k, const struct move_pair *pair,
     t.more.replica.stamp = k->page->erasures.next;
     t.more.ordered = true;
     t.more.with_rules = k->page->has_copied_rules;
+    if (rc == 0) {
+        rc =
+            meta_ledger_readmit(t.store->meta, t.bucket, k->name, &t.more, err);
+    }
     if (rc == 0 && v != NULL) {
         rc = take_object(&t, pair->there, err);
     } else if (rc == 0) {

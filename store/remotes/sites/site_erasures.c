@@ -80,7 +80,6 @@ static bool is_covered(const struct question *q, struct erase_evidence v,
     if (by_asker) {
         v.kind = EVIDENCE_OFFERED;
         v.time_ms += q->offset_ms;
-        v.bound_since_ms = q->bound_since_ms;
     } else {
         v.kind = link_fate_evidence(fate);
     }
@@ -98,18 +97,18 @@ static int classify(const struct question *q, const struct erase_evidence *v,
                                      .modified_ms = v->time_ms};
     enum meta_fate fate = META_FATE_PRESENT;
     struct meta_object current = {0};
-    uint64_t request = 0;
+    struct meta_erase_date date;
     int rc = find_fate(q, v->key, name, &fate, err);
 
     *out = fate == META_FATE_PRESENT ? VERDICT_PRESENT : VERDICT_UNKNOWN;
     if (rc != 0 || fate == META_FATE_PRESENT) {
         return rc;
     }
-    rc = meta_ledger_find(q->meta, &id, &request, err);
+    rc = meta_ledger_date(q->meta, &id, &date, err);
     if (rc != 0 && rc != ERR_NOT_FOUND) {
         return rc;
     }
-    if (rc == ERR_NOT_FOUND &&
+    if ((rc == ERR_NOT_FOUND || date.earliest_ms < v->bound_since_ms) &&
         !is_covered(q, *v, name->site == q->asker_site, fate)) {
         return 0;
     }
@@ -133,6 +132,8 @@ static int answer_one(const struct question *q, struct wire_reader *in,
     name.modified_ms = v.time_ms = v.dated_ms = get_u64(in);
     name.site = get_u64(in);
     name.origin = get_u64(in);
+    /* What was made here is only a replica at the asker. */
+    v.bound_since_ms = name.site == q->own_site ? 0 : q->bound_since_ms;
     v.attrs = get_blob(in, META_ATTRS_MAX, &v.attrs_len);
     if (key == NULL || key[0] == '\0' || !wire_ok(in)) {
         rc = err_set(err, ERR_BAD_INPUT, "body: is not a list of versions");

@@ -40,7 +40,7 @@ def test_a_fetch_and_an_erasure_outlast_the_leader(tmp_path):
         d.proper(clips)
 
         number = str(api(office, "POST", "erasures", bucket="sensors", prefix=d.key("cam/doomed/"))["id"])
-        eventually(lambda: "left" not in api(office, "GET", "erasures", id=number, left="devices"), 90, what="the confirmation")
+        eventually(lambda: d.flush() or "left" not in api(office, "GET", "erasures", id=number, left="devices"), 90, what="the confirmation")
         assert d.status()["kept_objects"] == len(clips)
         fetch(d).done()
         d.proper(clips)

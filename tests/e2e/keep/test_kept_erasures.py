@@ -103,7 +103,8 @@ def test_an_offline_device_is_named_until_it_has_erased(store, make_device, tmp_
     d.flags = []
     d.start()
     await_gap(d, number)
-    assert "left" not in json.loads(base64.urlsafe_b64decode(cli(store, "receipt", "get", number).split(".")[1] + "=="))
+    eventually(lambda: d.flush() or "left" not in json.loads(
+        base64.urlsafe_b64decode(cli(store, "receipt", "get", number).split(".")[1] + "==")))
     assert fetch_all(d) == {"cam/joint"}
     assert d.status()["damaged_objects"] == 0 and "must confirm" not in d.text()
     d.stop()

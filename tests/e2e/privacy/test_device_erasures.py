@@ -2,6 +2,7 @@
 
 Method: a real agent, and two stores with their own CAs.
 """
+import concurrent.futures
 import json
 
 import pytest
@@ -50,6 +51,17 @@ def test_objects_below_its_prefix_that_lack_its_mark_are_named(store, device):
     said = run(store, "erase", "s3://sensors", "--device", device.name, "--wait").stderr.decode()
     assert "Not erased: 1 versions below the device's prefix" in said and device.key("early") in said
     assert device.versions() == {"early": 1} and left(store)["unmarked_versions"] == 1
+
+
+def test_an_erasure_by_prefix_covers_what_a_device_still_holds(store, device):
+    give(device, {"gather": [{"wait": "24h"}]})
+    device.give("r", b"1")
+    assert b"devices" not in run(store, "erase", "s3://sensors/elsewhere/", "--recursive").stderr
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        erase = pool.submit(run, store, "erase", f"s3://sensors/{device.key('')}", "--recursive", "--wait-for-devices")
+        eventually(lambda: device.name.encode() in run(store, "erase", "show", "2", check=False).stdout)
+        eventually(lambda: device.flush() or erase.done())
+    assert erase.result().stdout == b"erasure 2\nerasure 3\n" and not device.versions()
 
 
 def test_the_devices_of_a_migrations_source_are_said_to_be_uncounted(store, other, tmp_path):

@@ -331,6 +331,21 @@ def test_the_old_name_of_a_moved_object_is_named(store, s3, bucket):
     assert json.loads(erase(store, "show", str(number_of(done)), "--json").stdout)["copies_remain"] is False
 
 
+@pytest.mark.skipif(PARTITIONS is not None, reason="a copy to another partition has bytes of its own")
+def test_copies_are_counted_and_named_beyond_the_receipts_list(store, s3, bucket):
+    for batch in range(10):
+        s3.delete_objects(Bucket=bucket, Delete={"Quiet": True, "Objects": [
+            {"Key": f"go/{batch}-{n}"} for n in range(1000)]})
+    for source, copy in ("go/x", "stay"), ("go/y", "go/z"):
+        s3.put_object(Bucket=bucket, Key=source, Body=blob(9000, 1))
+        s3.copy_object(Bucket=bucket, Key=copy, CopySource=f"{bucket}/{source}")
+    done = erase(store, f"s3://{bucket}/go/", "--recursive", check=False)
+    assert done.returncode == 1 and f'a copy with the same data, "s3://{bucket}/stay"' in done.stderr, done
+    erase(store, "start", str(number_of(done)), "--wait")
+    said, _ = verified(receipt(store, number_of(done)))
+    assert (said["versions"], said["shared"], said["shared_then_erased"]) == (10003, 2, 1)
+
+
 def test_a_move_without_versions_leaves_no_copy(store, s3):
     bucket = "unversioned"
     s3.create_bucket(Bucket=bucket)

@@ -13,7 +13,7 @@ import shutil
 
 import pytest
 
-from rig.remotes.link_ends import End, Ends, restore
+from rig.remotes.link_ends import DONE, End, Ends, restore
 from rig.s3.s3http import crc32c
 from rig.server import run_godwit
 from rig.storage.traces import ledger_rows
@@ -178,7 +178,7 @@ def test_the_replicas_of_deleted_versions_stay_hidden_until_they_are_erased(ends
     assert (current(there, "overwritten"), current(there, "deleted"), replicas()) == (404, 404, "pending")
     here.cli("job", "resume", "link_checks")
     eventually(lambda: here.state()["check"]["state"] == "idle", timeout=120)
-    assert (there.keys(), there.keys("DeleteMarkers"), replicas()) == (["his"], [], "confirmed")
+    assert (there.keys(), there.keys("DeleteMarkers"), replicas()) == (["his"], [], DONE[remote])
 
 
 def test_a_check_leaves_what_was_not_replicated_from_here(ends):
@@ -208,7 +208,7 @@ def test_a_blocked_version_that_is_deleted_by_hand_is_erased_at_the_remote(ends,
     here.s3.delete_object(**held)
     here.cli("job", "resume", "eraser")
     number = newest_erasure(here)["id"]
-    eventually(lambda: receipt(here, number)["replicas"] == "confirmed", timeout=120)
+    eventually(lambda: receipt(here, number)["replicas"] == DONE[remote], timeout=120)
     assert there.keys() == []
 
 
@@ -375,7 +375,7 @@ def test_an_erased_version_that_returns_with_its_lock_keeps_no_replica(ends, tmp
     s.drain()
     s.cli("link", "check", held["Bucket"])
     assert (s.keys(), other.keys()) == (["ann", "bob"], ["bob"])
-    assert receipt(s, number)["replicas"] == "confirmed"
+    assert receipt(s, number)["replicas"] == DONE[remote]
 
 
 def test_a_catalogue_that_was_read_in_part_lets_no_erased_version_be_read(ends, tmp_path):

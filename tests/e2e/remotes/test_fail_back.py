@@ -1,5 +1,4 @@
-"""Goal: an erasure at either end of a link survives a fail-over and the way back, nothing else
-is deleted on that way, and a receipt says how far it reaches.
+"""Goal: an erasure reaches replicas over a later link but no original, and a receipt says how far it reaches.
 
 Method: two stores, "home" and "dr". A chain leads through further buckets of theirs.
 """
@@ -31,43 +30,56 @@ def replicated(ends, *flags):
     return home, dr, "s3://" + home.bucket["Bucket"]
 
 
-@pytest.mark.parametrize("linker", ["home", "dr"])
-def test_an_erasure_at_the_destination_reaches_the_source(ends, linker):
+@pytest.mark.parametrize("linker, flags", [("home", ["--both"]), ("dr", ["--both"]), ("dr", [])])
+def test_an_erasure_at_the_destination_does_not_travel_back_over_a_later_link(ends, linker, flags):
     home, dr, url = replicated(ends)
+    name, before = home.bucket["Bucket"], home.keys()
     receipt = dr.erase(url + "/ann/", "--recursive")
-    later = dr.put("ann/later")
-    (home if linker == "home" else dr).link("godwit", "--both")
-    wait(lambda: home.keys() == dr.keys() == ["ann/later", "bob"] and
-         not home.keys("DeleteMarkers"))
-    dr.s3.delete_object(**later)  # a listing's whole seconds may date it before the erasure
-    wait(lambda: receipt() == "none")
+    if not flags:
+        home.cli("link", "rm", name)
+    (home if linker == "home" else dr).link("godwit", *flags)
+    dr.cli("link", "check", name)
+    assert (home.keys(), home.keys("DeleteMarkers"), dr.keys()) == (before, ["ann/1"], ["bob"])
+    if flags:
+        wait(lambda: receipt() == "incomplete")
+        home.erase(url + "/ann/", "--recursive")
+        wait(lambda: receipt() == "none")
 
 
-def test_an_erasure_without_a_link_reaches_the_replicas_later(ends):
+def test_a_bucket_that_was_created_again_takes_what_the_former_one_has_erased(ends):
+    home, dr, url = replicated(ends)
+    name, before = home.bucket["Bucket"], home.keys()
+    home.cli("link", "rm", name)
+    dr.erase(url, "--recursive")
+    dr.cli("rb", url)
+    dr.s3.create_bucket(**dr.bucket, ObjectLockEnabledForBucket=True)
+    home.link("godwit", "--both")
+    home.cli("link", "check", name)
+    assert (home.keys(), dr.keys(), dr.keys("DeleteMarkers")) == (before, before, ["ann/1"])
+    dr.erase(url + "/bob")
+    wait(lambda: "bob" not in home.keys())
+
+
+def test_the_erasures_of_a_former_bucket_spare_its_replicas(ends):
+    home, dr, url = replicated(ends)
+    name, before = home.bucket["Bucket"], dr.keys()
+    home.cli("link", "rm", name)
+    home.erase(url, "--recursive")
+    home.cli("rb", url)
+    home.s3.create_bucket(**home.bucket, ObjectLockEnabledForBucket=True)
+    home.link("godwit")
+    home.cli("link", "check", name)
+    assert dr.keys() == before
+
+
+@pytest.mark.parametrize("flags", [[], ["--both"]])
+def test_an_erasure_without_a_link_reaches_the_replicas_later(ends, flags):
     home, dr, url = replicated(ends)
     home.cli("link", "rm", home.bucket["Bucket"])
     home.erase(url, "--subject", "person=bob")
-    home.link("godwit")
-    wait(lambda: dr.keys() == ["ann/1", "ann/older than the link"])
-
-
-def test_what_is_left_is_reported(ends):
-    home, dr, url = replicated(ends)
-    name = home.bucket["Bucket"]
-    held = home.put("cat")
-    home.drain()
-    home.cli("link", "rm", name)
-    home.s3.put_object_legal_hold(**held, LegalHold={"Status": "ON"})
-    home.put("dan")  # never sent, so no erasure at dr lists it
-    dr.put("dan", b"other")
-    receipts = [dr.erase(f"{url}/{key}") for key in ("cat", "dan")]
-    dr.link("godwit", "--both")
-    assert dr.cli("link", "check", name, check=False).returncode == 1
-    assert [receipt() for receipt in receipts] == ["incomplete"] * 2
-    home.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
-    wait(lambda: home.state()["owed"] == 0)
-    dr.cli("link", "check", name)
-    assert "cat" not in home.keys() and "dan" in home.keys()
+    home.erase(url + "/ann/older than the link")
+    home.link("godwit", *flags)
+    wait(lambda: dr.keys() == ["ann/1"])
 
 
 def test_a_receipt_names_the_site_that_passes_replicas_on(ends):

@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from rig.remotes.link_ends import Ends
+from rig.remotes.link_ends import DONE, Ends
 from rig.util import eventually
 
 ON, OFF = {"Status": "Enabled"}, {"Status": "Disabled"}
@@ -97,7 +97,7 @@ def test_a_disabled_rule_keeps_its_changes_but_lets_erasures_pass(ends, remote):
     here.s3.put_object_tagging(**tagged, Tagging={"TagSet": [WANTED]})
     replicas = here.erase(f"s3://{here.bucket['Bucket']}/erased", "--version", erased["VersionId"])
     here.drain(left=3)
-    assert (there.keys(), replicas()) == (["removed", "tagged"], "confirmed")
+    assert (there.keys(), replicas()) == (["removed", "tagged"], DONE[remote])
     assert (status_of(here, new), here.state()["failed"]) == ("PENDING", 0)
     set_status(here, "Enabled")
     here.drain()

@@ -13,7 +13,7 @@ import pytest
 
 from model import peers
 from rig.remotes import other_stores
-from rig.remotes.link_ends import Ends, restore
+from rig.remotes.link_ends import DONE, Ends, restore
 from rig.util import eventually
 
 LEFT = "replicas_may_remain"
@@ -96,9 +96,9 @@ def test_a_receipt_waits_for_the_replica_of_a_deleted_version(ends, remote):
         here.put(key)
     here.drain()
     here.s3.delete_object(**deleted)
-    assert erase(here, "ann/") == ("confirmed", [])
+    assert erase(here, "ann/") == (DONE[remote], [place_of(there, remote)] * (remote == "plain"))
     receipt = here.erase(f"s3://{here.bucket['Bucket']}/ann/1")
-    eventually(lambda: receipt() == "confirmed", timeout=120, every=0.2)
+    eventually(lambda: receipt() == DONE[remote], timeout=120, every=0.2)
     assert there.keys() == ["ann/10"]
 
 
@@ -249,7 +249,20 @@ def test_a_receipt_does_not_confirm_while_a_replica_names_the_subject_in_another
     assert (receipt(), there.keys()) == ("incomplete", ["k"])
 
 
-def test_a_receipt_does_not_confirm_keys_that_minio_hides_below_an_object(ends, tmp_path):
+def test_a_receipt_covers_the_unfinished_uploads_of_the_remote(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit")
+    where = {**there.bucket, "Key": "ann/a scan+\u00fc"}
+    for key in where["Key"], "bob":
+        here.put(key)
+    upload = there.s3.create_multipart_upload(**where)["UploadId"]
+    assert erase(here, "bob") == ("confirmed", [])
+    assert erase(here, where["Key"]) == erase(here, "ann/", "--recursive") == ("incomplete", [place_of(there)])
+    there.s3.abort_multipart_upload(**where, UploadId=upload)
+    assert here.receipt(here.erasures()[-1]["id"])() == "confirmed"
+
+
+def test_no_receipt_confirms_minio_which_keeps_what_it_does_not_list(ends, tmp_path):
     here, _ = ends.new_bucket()
     name = here.bucket["Bucket"]
     (tmp_path / "secret").write_text(other_stores.KEYS[1])
@@ -263,7 +276,6 @@ def test_a_receipt_does_not_confirm_keys_that_minio_hides_below_an_object(ends, 
             here.put(key)
         here.drain()
         here.s3.delete_object(**deleted)
-        assert erase(here, "c/d") == ("confirmed", [])
-        assert erase(here, "a/b") == erase(here, "a/", "--recursive") == ("unknown", [f"{minio.url}/{name}"])
+        assert erase(here, "c/d") == erase(here, "a/b") == ("sent and not verified", [f"{minio.url}/{name}"])
         assert minio.s3.get_object(**here.bucket, Key="a/b")["Body"].read() == b"x"
         here.cli("link", "rm", name)

@@ -213,7 +213,7 @@ def test_erasures_get_there_and_removals_if_asked_for(pair, plain):
     assert replicas() == "pending"
     pair.line.down = False
     pair.wait()
-    assert replicas() == "confirmed"
+    assert replicas() == ("sent and not verified" if plain else "confirmed")
     pair.here.cli("link", "add", "photos", "dr/copy", "--removals")
     pair.s3.delete_object(Bucket="photos", Key="cat", VersionId=ids["cat"][0])
     pair.wait()

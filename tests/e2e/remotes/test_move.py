@@ -422,6 +422,20 @@ def test_an_erasure_also_covers_what_has_not_arrived(from_fake, partitions, vers
     move.new.verify()
 
 
+def test_a_bucket_that_was_created_again_takes_what_the_former_one_has_erased(from_godwit):
+    old, move = from_godwit
+    old.create_bucket(Bucket="photos")
+    old.put_object(Bucket="photos", Key="k", Body=b"x")
+    for is_first in True, False:
+        move("start")
+        move.wait(lambda state: state["last"]["done_ms"] and not state["away_bytes"])
+        assert move.s3.get_object(Bucket="photos", Key="k")["Body"].read() == b"x"
+        if is_first:
+            erase(move, "s3://photos", "--recursive")
+            move("end", "--force")
+            move.new.cli("rb", "s3://photos")
+
+
 def test_an_erasure_drops_no_locked_version_of_the_old_store(from_fake):
     old, move = from_fake(locked=True)
     old.put("ann/free", b"1")

@@ -117,15 +117,15 @@ class Uses:
         wait(lambda: (link := here.admin("links")["links"][0])["existing"] != "walking" and not link["owed"])
         assert len(self.peer.listing(bucket)) == len(self.keys) + 1
         renamed = {key for key, _ in set(self.peer.listing(bucket)) - set(here.listing("data"))}
-        receipt = here.order("erase s3://data/erased --wait").said
+        here.order("erase s3://data/erased --wait")
         here.order("link check data")
         assert sorted(key for key, _ in self.peer.listing(bucket)) == sorted(self.keys) and is_held(self.peer, bucket)
         self._assert_has_files(bucket)
         here.order("link rm data")
-        has_tags, confirms = clients.tag_of(self.peer, f"{bucket}/tagged") == "v", "replicas: confirmed" in receipt
-        assert ("tags" not in added.err, "soft delete" not in added.err) == (has_tags, confirms)
+        has_tags = clients.tag_of(self.peer, f"{bucket}/tagged") == "v"
+        assert ("tags" not in added.err) == has_tags
         return cell(renamed and "with new ids" + " for earlier versions" * ("erased" not in renamed),
-                    not has_tags and "without tags", not confirms and "erasures unconfirmed")
+                    not has_tags and "without tags")
 
     def migration(self):
         bucket, here = self._bucket("move", "locked"), self.here

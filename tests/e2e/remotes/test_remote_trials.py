@@ -295,12 +295,12 @@ def test_replicas_reach_a_store_that_refuses_tags(t, announced):
 
 def test_no_receipt_confirms_a_deletion_that_may_be_soft(t):
     t.add(disguises.Google)
-    assert "soft delete" in t.here.cli("link", "add", t.name, t.name, text=True).stderr
+    t.here.cli("link", "add", t.name, t.name)
     t.callback(t.here.cli, "link", "rm", t.name)
     t.put("k")
     assert not t.settle()
     said = t.here.cli("erase", f"s3://{t.name}/k", "--wait", text=True)
-    assert "Erasure of replicas: unknown" in said.stdout + said.stderr and t.replicas() == []
+    assert "Erasure of replicas: sent and not verified" in said.stdout + said.stderr and t.replicas() == []
 
 
 def test_a_store_gets_virtual_hosts_if_it_refuses_paths(t):

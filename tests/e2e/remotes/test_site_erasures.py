@@ -49,6 +49,26 @@ def test_a_join_erases_what_was_written_before_an_erasure(make_server, tmp, ahea
         site.line.close()
 
 
+def test_a_first_join_erases_no_original_whose_replica_was_cleared(make_server, tmp_path):
+    a, b = Site(make_server()), Site(make_server())
+    for site in a, b:
+        site.cli("bucket", "add", "shared", "--versioning", "on")
+    (tmp_path / "secret").write_text(a.server.credentials[1])
+    b.cli("remote", "add", "dr", "--url", a.server.endpoint, "--access-key", a.server.credentials[0],
+          "--secret-file", str(tmp_path / "secret"))
+    b.cli("link", "add", "shared", "dr")
+    b.s3.put_object(Bucket="shared", Key="only")
+    eventually(lambda: b.s3.head_object(Bucket="shared", Key="only")["ReplicationStatus"] == "COMPLETED", timeout=120)
+    b.cli("link", "rm", "shared")
+    b.cli("remote", "rm", "dr")
+    a.cli("erase", "s3://shared/only", "--wait")
+    b.join(a)
+    eventually(lambda: "link-differs" in str(b.admin("GET", "status")), timeout=120)
+    assert (keys(a, "shared"), keys(b, "shared")) == ([], ["only"])
+    for site in a, b:
+        site.line.close()
+
+
 def test_a_join_sends_no_metadata_of_an_erased_version_that_a_lock_keeps(make_server, tmp_path, monkeypatch):
     a, b = Site(make_server()), Site(make_server())
     a.s3.create_bucket(Bucket="shared", ObjectLockEnabledForBucket=True)

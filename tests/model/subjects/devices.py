@@ -392,23 +392,25 @@ def policy_in_force(w):
     return {f"device {name}": name in w.devices.in_force for name in (before | w.devices.in_force) - just_ended}
 
 
-@step("erase", by=("device", "person"), unmarked=("no", "yes"))
+@step("erase", by=("device", "person", "prefix"), unmarked=("no", "yes"))
 def erase_device_data(w, by, unmarked):
     """Unless the command says that the device may still deliver, it has erased the backlog too.
     An @unmarked object lies below the device's prefix, as one from before its enrolment does."""
     device = w.devices
     need(stores_are_sound(w) and holders(w) and not device.has_met_locks)
     covers = need([item for item in device.items
-                   if item.fate is not Fate.ERASED and (by == "device" or item.person == VISITOR)])
+                   if item.fate is not Fate.ERASED and (by != "person" or item.person == VISITOR)])
     if unmarked == "yes":
         need(by == "device" and w.setting["names"] == "plain" and not device.site and "recipient" not in w.troubles)
         w.store.send("PUT", f"{PLACE}unmarked", body="from before the enrolment")
-    selector = "--device dev" if by == "device" else f"--subject person={VISITOR}"
+    need(by != "prefix" or w.setting["names"] == "plain")
+    selector = {"device": f"{BUCKET} --device dev", "person": f"{BUCKET} --subject person={VISITOR}",
+                "prefix": f"{PLACE} --recursive"}[by]
     out_of_reach = device.backlog() if device.line.down or not device.runs else []
     for store in holders(w).values() if out_of_reach else ():
         got = device.owner.download(store)
         out_of_reach = [item for item in out_of_reach if item not in got]
-    said = w.store.order(f"erase s3://{BUCKET} {selector} --wait").said
+    said = w.store.order(f"erase s3://{selector} --wait").said
     device.traffic = None  # An erasure ends unfinished uploads, so it is an interruption.
     names_backlog = re.search("deliver|backlog|arrive", said)
     for item in set(covers) - set(out_of_reach if names_backlog else ()):

@@ -172,6 +172,8 @@ def await_receipt(w, erasure):
     if changed := [name for name in ("versions", "done", "sha256", "erased") if receipt[name] != erasure.receipt[name]]:
         return Fault(Rule.TRUE, "a receipt changes", {name: (erasure.receipt[name], receipt[name]) for name in changed})
     stores = [w.remotes.peer] if "links" in w.subjects else w.copies.values()  # also without a link now
+    if receipt["replicas"] == "confirmed" and "links" in w.subjects and w.setting["peer"] != "godwit":
+        return Fault(Rule.TRUE, "a receipt confirms the replicas at another kind of store", w.setting["peer"])
     denies_replicas = receipt["replicas"] == "confirmed" or receipt["replicas"] == "none" and erasure.done
     for store in stores if denies_replicas else ():
         there = store.contents(BUCKET)

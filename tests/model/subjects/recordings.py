@@ -351,13 +351,14 @@ def follow_other_subjects(w, server, command):
     def conclude(result):
         if result.ok:
             note_erasure(w, server, [clip for clip in clips(w)
-                                     if not clip.arrived and ("--device" in command or clip.person == VISITOR)])
+                                     if not clip.arrived and ("--subject" not in command or clip.person == VISITOR)])
 
     w.recordings.may_repeat |= command.startswith("catalogue restore")
     if re.match("edge (enroll|revoke) dev", command):
         w.recordings.may_repeat |= bool(open_requests(w))
         unsettle_requests(w)
-    return conclude if re.match(f"erase s3://{BUCKET} (--device dev|--subject person={VISITOR})", command) else None
+    selectors = f"{BUCKET} --device dev|{BUCKET} --subject person={VISITOR}|{PLACE} --recursive"
+    return conclude if re.match(f"erase s3://({selectors})", command) else None
 
 
 @restored

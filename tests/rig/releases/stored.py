@@ -601,15 +601,15 @@ class Format13(OneCopy):
 class Format14(OneCopy):
     """What releases store since program format 14. Only `heir` and `plant` run."""
 
-    def test_the_notes_of_walks_and_of_left_folders_stay(self, estate):
-        def rows():
-            return ({row[:2] for row in ledger_rows(estate["heir"].data, "walk")},
-                    set(ledger_rows(estate["heir"].data, "left_folder")))
+    def test_the_notes_of_walks_stay_and_those_of_folders_go(self, estate):
+        def walks():
+            return {row[:2] for row in ledger_rows(estate["heir"].data, "walk")}
 
-        before = rows()
+        before = walks()
         estate.start("heir")
-        run_job(estate["heir"], "janitor")
-        assert all(then and then <= now for then, now in zip(before, rows()))
+        run_job(estate["heir"], "janitor", "eraser")
+        assert before and before <= walks()
+        eventually(lambda: not ledger_rows(estate["heir"].data, "left_folder"))
 
     def test_the_last_proof_of_redundancy_counts(self, estate, expect):
         estate.start("heir")

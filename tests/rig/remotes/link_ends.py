@@ -12,6 +12,9 @@ from rig.cut_line import CutLine
 from rig.server import Server, run_godwit
 from rig.util import eventually
 
+# What a receipt says at best, by the remote of the link.
+DONE = {"godwit": "confirmed", "plain": "sent and not verified"}
+
 
 def restore(server, path, *options, how=()):
     server.stop()

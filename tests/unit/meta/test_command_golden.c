@@ -582,8 +582,8 @@ static void ledger(void)
             .erase = {bytes_of("bucket"), META_ERASE_KEY, key, 4, none, none,
                       none, none});
     sample();
-    COMMAND(out, ERASE_SOME, .request = 3,
-            .flags = ERASE_ALL_FLAGS & ~ERASE_RECORDS_COPIES, .time_ms = TIME);
+    COMMAND(out, ERASE_SOME, .request = 3, .flags = ERASE_RECORDS_COPIES - 1,
+            .time_ms = TIME);
     sample();
     COMMAND(out, ERASE_RESERVE, .request = 3, .time_ms = TIME);
     sample();
@@ -631,6 +631,13 @@ static void the_samples_are_those_of_the_golden_file(void **state)
             .key = bytes_of("key"), .version = 0x31, .lacking = true);
     sample();
     COMMAND(out, FOLDERS_NOTE, .bucket = bytes_of("bucket"));
+    sample();
+    COMMAND(out, FOLDERS_FORGET, .rows = 7);
+    sample();
+    COMMAND(out, ERASE_SOME, .request = 3, .flags = ERASE_ALL_FLAGS,
+            .time_ms = TIME);
+    sample();
+    put_with(&(struct command_more){.replica = {REPLICA}, .readmitted = true});
     sample();
     assert_samples(GOLDEN);
 }

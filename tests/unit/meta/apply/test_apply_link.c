@@ -663,7 +663,7 @@ static void every_change_gets_there_in_order(void **state)
     }
 }
 
-static void folders_are_noted_from_the_command_on(void **state)
+static void folders_are_noted_until_they_are_forgotten(void **state)
 {
     static const char folders[] = "SELECT count(*) FROM left_folder";
     struct command_expiry expiry = {BYTES("e/k"), 0, 2, 3, 0};
@@ -692,6 +692,14 @@ static void folders_are_noted_from_the_command_on(void **state)
     assert_int_equal(link_to(&b, NULL), 0);
     assert_int_equal(drop(&b, "u/k", put(&b, "u/k")), 0);
     assert_int_equal(number(&b, folders), 5);
+
+    COMMAND(&b.command, FOLDERS_FORGET, .rows = 3);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(number(&b, folders), 2);
+    COMMAND(&b.command, FOLDERS_FORGET, .rows = 3);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(drop(&b, "v/k", put(&b, "v/k")), 0);
+    assert_int_equal(number(&b, folders), 0);
     base_close(&b);
 }
 
@@ -732,7 +740,7 @@ int main(void)
         cmocka_unit_test(what_cannot_be_linked_is_refused),
         cmocka_unit_test(data_that_must_stay_in_its_zones_is_not_linked),
         cmocka_unit_test(every_change_gets_there_in_order),
-        cmocka_unit_test(folders_are_noted_from_the_command_on),
+        cmocka_unit_test(folders_are_noted_until_they_are_forgotten),
         cmocka_unit_test(a_deep_key_adds_a_limited_number_of_folders),
     };
 

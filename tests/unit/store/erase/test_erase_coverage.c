@@ -32,7 +32,7 @@ static const struct {
     [EVIDENCE_OFFERED]      = {"C........", "CCC.", "CCCCC.", "......", "m.C..."},
     [EVIDENCE_NEVER_HERE]   = {"mm.......", "mmm.", "mmmmm.", "......", "mmm..."},
     [EVIDENCE_PERHAPS_HERE] = {"mmmmmm...", "mmm.", "mmmmm.", "......", "mmmmmm"},
-    [EVIDENCE_ONCE_HERE]    = {"CCmmmm...", "CCC.", "CCCCC.", "......", "mCCmmm"},
+    [EVIDENCE_ONCE_HERE]    = {"CCmmmm...", "CCC.", "CCCCC.", "......", "mmCmmm"},
     [EVIDENCE_LISTED]       = {"mmmmmmmm.", "mmmm", "mmmmmm", "m..mmm", "mmmmmm"},
     [EVIDENCE_UNREADABLE]   = {"mm.......", "mmmm", "mmmmmm", "m..mmm", "mmm..."},
     [EVIDENCE_OWN_REPLICA]  = {"Cm.......", "CCC.", "CCCCC.", "......", "mCC..."},
