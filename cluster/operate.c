@@ -9,10 +9,10 @@
 #include "cluster/cluster_internal.h"
 #include "cluster/plan_drives.h"
 #include "erasure/map_list.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 
 #define REPLAN_TIMEOUT_MS 5000
-#define EDIT_TRIES 20 /* the mover writes layouts, too */
 
 /* ---- commands ---- */
 
@@ -130,10 +130,10 @@ static int edit_once(struct cluster *c, map_list_edit *edit, void *arg,
 int cluster_edit_layout(struct cluster *c, map_list_edit *edit, void *arg,
                         bool look_only, struct err *err)
 {
-    bool raced = true;
+    bool raced = false;
     int rc = 0;
 
-    for (int i = 0; i < EDIT_TRIES && raced; i++) {
+    for (unsigned i = 0; revision_retry_if(i, raced, &rc, err); i++) {
         rc = edit_once(c, edit, arg, look_only, &raced, err);
     }
     return rc;

@@ -17,6 +17,7 @@
 #include "gateway/access/s3_version.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/users/meta_user.h"
@@ -28,7 +29,6 @@
 #include "store/options.h"
 #include "store/store.h"
 
-#define TRIES 5 /* when an object changes between read and commit */
 #define FULL_CONTROL_OF_OWNER "bucket-owner-full-control"
 #define PUBLIC_GROUPS "http://acs.amazonaws.com/groups/global/"
 
@@ -659,7 +659,8 @@ void s3_put_object_acl(struct request *r)
     if (!s3_version_param(r, &which) || !s3_target_wait(r)) {
         return;
     }
-    for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
+    for (unsigned i = 0; i < REVISION_TRIES_MAX && rc == ERR_PRECONDITION;
+         i++) {
         rc = try_object_acl(r, which);
     }
     if (rc == ERR_PRECONDITION) {

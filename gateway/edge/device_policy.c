@@ -23,6 +23,7 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
@@ -574,19 +575,13 @@ static int try_change(struct request *r, const struct meta_device *d,
     return rc;
 }
 
-static int too_busy(struct err *err)
-{
-    return err_set(err, ERR_BUSY,
-                   "other requests are changing the same devices; try again");
-}
-
 int device_policy_change(struct request *r, const char *device,
                          const struct device_change *change, uint64_t *version,
                          struct err *err)
 {
-    int rc = ERR_PRECONDITION;
+    int rc = 0;
 
-    for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_PRECONDITION; i++) {
+    for (unsigned i = 0; revision_retry(i, &rc, err); i++) {
         struct meta_device d = {.policy = NULL};
         rc = meta_device_get(r->store->meta, device, &d, err);
         if (rc == 0) {
@@ -594,7 +589,7 @@ int device_policy_change(struct request *r, const char *device,
             meta_device_free(&d);
         }
     }
-    return rc == ERR_PRECONDITION ? too_busy(err) : rc;
+    return rc;
 }
 
 /* The group's policy may change between reading it and storing the device's
@@ -770,7 +765,8 @@ static int change_many(struct request *r, const struct filter *f,
     char after[META_DEVICE_MAX + 1] = "";
     struct misfit misfit = {.rc = 0};
     bool more = true;
-    int rc = 0, tries = 0;
+    unsigned tries = 0;
+    int rc = 0;
 
     while (rc == 0 && more) {
         struct round w = {.r = r, .change = *change};
@@ -789,8 +785,8 @@ static int change_many(struct request *r, const struct filter *f,
             if (more) {
                 memcpy(after, list[count - 1].name, sizeof after);
             }
-        } else if (rc == 0 && ++tries == DEVICE_TRIES_MAX) {
-            rc = too_busy(err);
+        } else {
+            more = revision_retry_if(++tries, rc == 0, &rc, err);
         }
         for (size_t i = 0; i < count; i++) {
             meta_device_free(&list[i]);

@@ -13,6 +13,7 @@
 #include "crypto/seal/seal_key.h"
 #include "crypto/seal/seal_name.h"
 #include "gateway/s3/sealed/edge_open.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
@@ -443,11 +444,11 @@ void device_row_command(const struct meta_device *old,
                         struct buf *out)
 {
     if (old != NULL) {
-        COMMAND(out, DEVICE_PUT_IF, .device = *d,
-                .read = command_device_digest(bytes_of(old->policy),
-                                              bytes_of(old->settings),
-                                              (uint8_t[META_FINGERPRINT]){0}),
-                .time_ms = time_ms);
+        COMMAND(
+            out, DEVICE_PUT_IF, .device = *d,
+            .read = REVISION_OF(bytes_of(old->policy), bytes_of(old->settings))
+                        .bytes,
+            .time_ms = time_ms);
     } else {
         COMMAND(out, DEVICE_PUT, .device = *d, .time_ms = time_ms);
     }

@@ -97,9 +97,6 @@ bool device_group_seals_names(const struct meta_device_group *g);
     "the group seals the names of objects, so its enrolment codes need " \
     "the key: give godwit edge enroll the option --names"
 
-/* How often a change is tried again because another change came first. */
-#define DEVICE_TRIES_MAX 64
-
 /* Makes the command that replaces @old, which is NULL for a new device, by @d.
  * The catalogue answers ERR_PRECONDITION if the device has changed since @old
  * was read, and ERR_NOT_FOUND if it was removed. */

@@ -11,13 +11,13 @@
 #include "gateway/access/audit_request.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "store/documents/s3_tree.h"
 #include "store/expiry/lifecycle.h"
 #include "store/objects/tiering/class_move.h"
 #include "store/store.h"
 
 #define DAYS_MAX 30000 /* as on AWS */
-#define TRIES 5        /* if the version changes between read and commit */
 
 void s3_class_reply(struct request *r, const struct meta_object *o)
 {
@@ -164,7 +164,8 @@ void s3_restore_object(struct request *r)
         return;
     }
     rc = ERR_PRECONDITION;
-    for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
+    for (unsigned i = 0; i < REVISION_TRIES_MAX && rc == ERR_PRECONDITION;
+         i++) {
         struct meta_object o = {0};
         rc = s3_version_get(r, which, false, &o) ? restore(r, &all, &o) : 0;
         meta_object_free(&o);

@@ -237,10 +237,6 @@ uint64_t version_number_from(uint64_t index);
 /* What BUCKET_CONFIG of VERSIONING and OBJECT_LOCK means for the bucket. */
 int version_config(struct step *s, const struct command_bucket_config *c,
                    uint64_t bucket);
-/* Sets ERR_PRECONDITION unless the bucket's setting or record @kind has the
- * digest @read (meta/tables/buckets/command_record.h). */
-int record_judge_unchanged(struct step *s, uint64_t bucket, int kind,
-                           const uint8_t *read);
 /* Stores a setting or a record of the bucket, or removes it if @len is 0. */
 int version_config_put(struct step *s, uint64_t bucket,
                        enum meta_config_kind kind, const void *value,
@@ -501,6 +497,12 @@ int audit_judge_origin(struct step *s);
 
 /* Of the layout in place; 0 when there is none. */
 int apply_layout_epoch(struct step *s, uint64_t *epoch);
+
+/* ---- apply_revision.c ---- */
+
+/* Sets the status if the command names another revision than the present one.
+ */
+[[nodiscard]] int revision_validate(struct step *s);
 
 /* ---- apply_user.c ---- */
 

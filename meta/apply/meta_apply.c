@@ -173,7 +173,10 @@ static int apply_one(struct meta_apply *a, uint64_t id,
     }
     s.codes = result != NULL ? result->codes : NULL;
     a->db->doing = command_row((int)c.type)->name;
-    rc = apply_delivery(&s);
+    rc = revision_validate(&s);
+    if (rc == 0 && s.status == 0) {
+        rc = apply_delivery(&s);
+    }
     if (rc == 0) {
         timeline_note(&s);
         rc = audit_note_change(&s);

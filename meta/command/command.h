@@ -253,9 +253,9 @@ struct command_more {
     bool readmitted;
     /* FETCH_ASK: the audit entry does not show the prefix. */
     bool hides_prefix;
-    /* BUCKET_CONFIG fails with ERR_PRECONDITION unless the stored value has
-     * this SHA-256 (meta/tables/buckets/command_record.h). */
-    const uint8_t *replaces;
+    /* The revision of the record that the command rewrites (revision.h). The
+     * first is for the commands that could name it before format 15. */
+    const uint8_t *replaces, *revision;
     struct command_bytes actor; /* see command_add_actor */
 };
 /* Adds the optional fields @more to the last command in @out. That command

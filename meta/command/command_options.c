@@ -16,15 +16,13 @@ struct option {
     size_t offset, size;
     uint32_t format; /* of the first program that knew it (meta/format.h) */
     struct field fields[OPTION_FIELDS_MAX + 1];
-    enum command_type only[3]; /* if any, only these commands may have it */
+    enum command_type only[5]; /* if any, only these commands may have it */
 };
 
 typedef struct command_more self;
-#define OPTION(number, name, m, ...)                             \
-    {                                                            \
-        number, name, offsetof(self, m), sizeof(((self *)0)->m), \
-            .format = __VA_ARGS__                                \
-    }
+#define OPTION(number, name, m, ...)                          \
+    {number, name, offsetof(self, m), sizeof(((self *)0)->m), \
+     .format = __VA_ARGS__}
 
 /* In the order of the log. The actor and its session are last, so that they can
  * be added behind any other. */
@@ -95,6 +93,10 @@ static const struct option options[] = {
     OPTION(95, "replaces", replaces, 14,
            {FIELD_DIGEST(replaces, META_RECORD_DIGEST)},
            {COMMAND_BUCKET_CONFIG, COMMAND_AUDIT_APPEND, COMMAND_PART_PUT}),
+    OPTION(124, "revision", revision, 15,
+           {FIELD_DIGEST(revision, META_RECORD_DIGEST)},
+           {COMMAND_ACCOUNT_TERMS, COMMAND_DEVICE_PUT, COMMAND_DEVICE_GROUP_PUT,
+            COMMAND_EVENT_TARGET, COMMAND_FOLLOW_SET}),
     OPTION(254, "session", session.len, 11,
            {FIELD_REST(session, 1, META_SESSION_MAX)}),
     OPTION(255, "actor", actor.p, 1, {FIELD_REST(actor, 0, META_TAGS_MAX)}),
@@ -236,8 +238,12 @@ static bool get_option(struct wire_reader *r, const struct option *o,
     if (o->number == OPTION_REPLICA && wire_ok(&d.r) && d.r.left > 0) {
         get_replica_id(&d.r, &c->more.replica);
     }
-    return wire_done(&d.r) && (o->only[0] == 0 || c->type == o->only[0] ||
-                               c->type == o->only[1] || c->type == o->only[2]);
+    bool fits = o->only[0] == 0;
+
+    for (size_t i = 0; i < sizeof o->only / sizeof *o->only; i++) {
+        fits |= c->type == o->only[i];
+    }
+    return fits && wire_done(&d.r);
 }
 
 static bool replica_fits(const struct command *c)

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "meta/command/revision.h"
 #include "policy/iam.h"
 #include "store/identity/access.h"
 #include "store/identity/person_keys.h"
@@ -18,7 +19,6 @@
 
 #define NAME_PREFIX "/person:"
 #define NAME_HASH 16 /* hex digits that keep shortened names apart */
-#define TRIES 8      /* when sign-ins of one person race for the row */
 
 _Static_assert(SESSION_PERSON_ID == RECORD_ROW_HASH, "a person is a hash");
 
@@ -375,12 +375,11 @@ int person_record(struct store *store, const struct record_row *p,
                   const char *dn, const char *login, struct session_claims *c,
                   struct err *err)
 {
-    for (int i = 0; i < TRIES; i++) {
-        int rc = record_once(store, p, dn, login, c, err);
-        if (!record_row_is_conflict(rc)) {
-            return rc;
-        }
+    int rc = 0;
+
+    for (unsigned i = 0;
+         revision_retry_if(i, record_row_is_conflict(rc), &rc, err); i++) {
+        rc = record_once(store, p, dn, login, c, err);
     }
-    return err_set(err, ERR_BUSY,
-                   "too many sign-ins of this person at once; try again");
+    return rc;
 }

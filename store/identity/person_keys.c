@@ -11,6 +11,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "meta/command/revision.h"
 #include "store/identity/access.h"
 #include "store/identity/person.h"
 #include "store/identity/session.h"
@@ -31,7 +32,6 @@
 #define DIRECTORY_LASTS_MS DAY_MS
 #define TOKEN_LASTS_MS (30 * DAY_MS)
 #define ABANDONED_MS (365 * DAY_MS) /* longer than most leaves of absence */
-#define TRIES 8 /* when sign-ins of one person race for the row */
 
 bool person_keys_is_row(const char *row_name)
 {
@@ -183,14 +183,13 @@ int person_keys_confirm(struct store *store, const struct record_row *p,
 {
     /* A token always has a date (sign_out_check_token). */
     CHECK(provider_is_directory(p) == (in->issued_ms == 0));
-    for (int i = 0; i < TRIES; i++) {
-        int rc = confirm_once(store, p, in, c, err);
-        if (!record_row_is_conflict(rc)) {
-            return rc;
-        }
+    int rc = 0;
+
+    for (unsigned i = 0;
+         revision_retry_if(i, record_row_is_conflict(rc), &rc, err); i++) {
+        rc = confirm_once(store, p, in, c, err);
     }
-    return err_set(err, ERR_BUSY,
-                   "too many sign-ins of this person at once; try again");
+    return rc;
 }
 
 static void put_names(struct record_row *row, const struct web_token *t)
@@ -357,14 +356,13 @@ int person_keys_keep_for_tasks(struct store *store,
                                const struct session_claims *c, struct err *err)
 {
     CHECK(c->kind == SESSION_PERSON); /* no other session has a grant */
-    for (int i = 0; i < TRIES; i++) {
-        int rc = keep_once(store, c, err);
-        if (!record_row_is_conflict(rc)) {
-            return rc;
-        }
+    int rc = 0;
+
+    for (unsigned i = 0;
+         revision_retry_if(i, record_row_is_conflict(rc), &rc, err); i++) {
+        rc = keep_once(store, c, err);
     }
-    return err_set(err, ERR_BUSY,
-                   "this person's record keeps changing; try again");
+    return rc;
 }
 
 int person_keys_validate_kept(const struct store *store,

@@ -12,15 +12,13 @@
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
 #include "crypto/tls/ca_bundle.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/keys/secret.h"
 #include "store/store.h"
-
-/* A writer reads again this often at most. It loses only to one that wins. */
-#define WRITE_ATTEMPTS_MAX 16
 
 #define INFO "godwit remote secret 1"
 #define CONNECT_MS 5000
@@ -163,20 +161,20 @@ void remote_put_command(const struct meta_remote *old,
 int remote_change(struct store *store, const char *name,
                   remote_attempt_fn *attempt, void *arg, struct err *err)
 {
-    for (int i = 0; i < WRITE_ATTEMPTS_MAX; i++) {
-        struct meta_remote stored = {0};
-        bool overtaken = false;
-        int rc = meta_remote_get(store->meta, name, &stored, err);
+    bool overtaken = false;
+    int rc = 0;
 
+    for (unsigned i = 0; revision_retry_if(i, overtaken, &rc, err); i++) {
+        struct meta_remote stored = {0};
+
+        overtaken = false;
+        rc = meta_remote_get(store->meta, name, &stored, err);
         if (rc == 0 || rc == ERR_NOT_FOUND) {
             rc = attempt(arg, &stored, &overtaken, err);
         }
         meta_remote_free(&stored);
-        if (!overtaken) {
-            return rc;
-        }
     }
-    return err_set(err, ERR_BUSY, "too many changes at the same time");
+    return rc;
 }
 
 int remote_recorded(struct store *store, const char *remote, const char *bucket,

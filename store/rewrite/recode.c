@@ -408,7 +408,6 @@ static int step_rule(struct walk_step *s, struct err *err)
 
 static int end_rule(struct walk_step *s, struct err *err)
 {
-    const enum meta_config_kind noted = META_CONFIG_RECODED;
     struct recode *r = s->arg;
     struct bucket_rule rule;
     char text[RECODE_NOTE_MAX];
@@ -416,19 +415,17 @@ static int end_rule(struct walk_step *s, struct err *err)
 
     bucket_rule_of(r->store, s->bucket, &rule);
     if (rc != 0 || s->counts.failed > 0 || s->is_outdated ||
-        !is_rule_current(r, s->bucket->name, &rule) ||
-        !bucket_still_has(r->store, s->bucket, &noted, 1)) {
+        !is_rule_current(r, s->bucket->name, &rule)) {
         return rc;
     }
-    rc = recode_note_set(r->store, s->bucket->name, recode_note_of(&rule, text),
-                         err);
+    rc = recode_note_set(r->store, s->bucket, recode_note_of(&rule, text), err);
     if (rc == 0) {
         log_errf(
             LOG_INFO, "recode",
             "the objects in bucket %s now match the bucket's storage settings",
             s->bucket->name);
     }
-    return rc;
+    return rc == ERR_PRECONDITION ? 0 : rc; /* another walk was ordered */
 }
 
 static const struct walk_kind rule_walk = {

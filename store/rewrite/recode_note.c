@@ -5,9 +5,11 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/buckets/command_record.h"
 #include "meta/tables/buckets/meta_residency.h"
 #include "store/objects/bucket_rules.h"
 #include "store/rewrite/recode.h"
@@ -49,11 +51,14 @@ bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
                   recode_note_of(rule, should)) != 0;
 }
 
-int recode_note_set(struct store *store, const char *bucket, const char *text,
-                    struct err *err)
+int recode_note_set(struct store *store, const struct meta_bucket *bucket,
+                    const char *text, struct err *err)
 {
-    return PROPOSE(store->meta, err, BUCKET_CONFIG, .bucket = bytes_of(bucket),
-                   .kind = META_CONFIG_RECODED, .value = bytes_of(text));
+    struct buf command = {};
+
+    command_config_rewrite(&command, bucket, META_CONFIG_RECODED,
+                           bytes_of(text));
+    return propose_and_free(store->meta, &command, err);
 }
 
 bool recode_note_has_compression(const struct store *store,
@@ -68,32 +73,34 @@ bool recode_note_has_compression(const struct store *store,
            strchr(" ", blank[1 + strlen(is)]) != NULL;
 }
 
-int recode_again(struct store *store, const struct meta_bucket *bucket,
+static int renew(struct store *store, const char *name, bool only_if_wanted,
                  struct err *err)
 {
+    [[gnu::cleanup(meta_bucket_free)]] struct meta_bucket b = {};
     struct bucket_rule rule;
     char text[RECODE_NOTE_MAX];
+    int rc = meta_bucket_get(store->meta, name, &b, err);
 
-    bucket_rule_of(store, bucket, &rule);
+    bucket_rule_of(store, &b, &rule);
+    if (rc != 0 || (only_if_wanted && !recode_wanted(store, &b, &rule))) {
+        return rc;
+    }
     /* The time tells a running walk that the note is not the one it began with.
      * A walk that was to change the compression may have left both forms. */
     snprintf(text, sizeof text, "?%llu %s", (unsigned long long)clock_real_ms(),
-             recode_note_has_compression(store, bucket, &rule)
+             recode_note_has_compression(store, &b, &rule)
                  ? bucket_compression_text(rule.compress)
                  : "?");
-    return recode_note_set(store, bucket->name, text, err);
+    return recode_note_set(store, &b, text, err);
+}
+
+int recode_again(struct store *store, const struct meta_bucket *bucket,
+                 struct err *err)
+{
+    return REVISION_RETRY(err, renew(store, bucket->name, false, err));
 }
 
 int recode_keep_wanted(struct store *store, const char *bucket, struct err *err)
 {
-    struct meta_bucket b = {0};
-    struct bucket_rule rule;
-    int rc = meta_bucket_get(store->meta, bucket, &b, err);
-
-    bucket_rule_of(store, &b, &rule);
-    if (rc == 0 && recode_wanted(store, &b, &rule)) {
-        rc = recode_again(store, &b, err);
-    }
-    meta_bucket_free(&b);
-    return rc;
+    return REVISION_RETRY(err, renew(store, bucket, true, err));
 }

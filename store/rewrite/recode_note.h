@@ -27,7 +27,9 @@ const char *recode_note_at(const struct store *store,
 bool recode_note_has_compression(const struct store *store,
                                  const struct meta_bucket *b,
                                  const struct bucket_rule *rule);
-int recode_note_set(struct store *store, const char *bucket, const char *text,
-                    struct err *err);
+/* Returns ERR_PRECONDITION if the note is no longer the one that @bucket has.
+ */
+int recode_note_set(struct store *store, const struct meta_bucket *bucket,
+                    const char *text, struct err *err);
 
 #endif

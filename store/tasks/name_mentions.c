@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/command_record.h"
@@ -20,8 +21,6 @@
 #include "store/objects/bucket_rules.h"
 #include "store/store.h"
 #include "store/tasks/grantees.h"
-
-#define TRIES 16 /* when other requests change the same policy */
 
 struct follow {
     const struct mention_editor *editor;
@@ -97,9 +96,8 @@ static int follow_once(struct follow *f, const struct meta_bucket *b,
     buf_clear(&text);
     if (rc == 0 && !e->skips_rules && rules->len > 0 &&
         iam_rename_in_openers(rules->value, rules->len, &f->name, &text)) {
-        COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(b->name),
-                .kind = META_CONFIG_STORE_POLICY, .value = bytes_of_buf(&text));
-        command_config_replaces(&command, bytes_at(rules->value, rules->len));
+        command_config_rewrite(&command, b, META_CONFIG_STORE_POLICY,
+                               bytes_of_buf(&text));
         rc = e->propose(e, &command, err);
         bucket_rules_forget(e->store, b->name);
     }
@@ -111,9 +109,9 @@ static int follow_once(struct follow *f, const struct meta_bucket *b,
 static int follow_in_bucket(void *follow, const char *name, struct err *err)
 {
     struct follow *f = follow;
-    int rc = ERR_PRECONDITION;
+    int rc = 0;
 
-    for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
+    for (unsigned i = 0; revision_retry(i, &rc, err); i++) {
         struct meta_bucket b = {0};
         rc = (i == 0 ? meta_bucket_local : meta_bucket_get)(
             f->editor->store->meta, name, &b, err);
@@ -122,12 +120,7 @@ static int follow_in_bucket(void *follow, const char *name, struct err *err)
         }
         meta_bucket_free(&b);
     }
-    return rc == ERR_PRECONDITION
-               ? err_set(err, ERR_BUSY,
-                         "the policy of the bucket %s is being changed by "
-                         "other requests; try again",
-                         name)
-               : rc;
+    return rc;
 }
 
 static int replace_role(const struct mention_editor *e,
@@ -180,18 +173,13 @@ static int follow_in_role(const struct follow *f, const struct meta_user *row,
 {
     int rc = change_trust(f, row, err);
 
-    for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
+    for (unsigned i = 1; revision_retry(i, &rc, err); i++) {
         struct meta_user changed = {.policy = NULL};
         rc = meta_user_get(f->editor->store->meta, row->name, &changed, err);
         if (rc == 0) {
             rc = change_trust(f, &changed, err);
         }
         meta_user_free(&changed);
-    }
-    if (rc == ERR_PRECONDITION) {
-        return err_set(err, ERR_BUSY,
-                       "%s is being changed by other requests; try again",
-                       row->name);
     }
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }

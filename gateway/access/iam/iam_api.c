@@ -18,6 +18,7 @@
 #include "gateway/access/users/mentions.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
+#include "meta/command/revision.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/user_row.h"
 #include "store/documents/s3_xml.h"
@@ -26,7 +27,6 @@
 #include "store/store.h"
 
 #define API_VERSION "2010-05-08"
-#define TRIES 5      /* when a user changes between read and commit */
 #define FIELD_MAX 32 /* characters of a name in the table */
 
 /* ---- what nobody has ---- */
@@ -469,7 +469,8 @@ void iam_post(struct request *r)
         reply_error(r, e, "%s", err.text);
     } else if ((c.action = find_action(&c)) != NULL && check_fields(&c) &&
                iam_call_respell(&c) && find_target(&c)) {
-        for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
+        for (unsigned i = 0; i < REVISION_TRIES_MAX && rc == ERR_PRECONDITION;
+             i++) {
             rc = try_call(&c);
             iam_record_free(&c.record);
             meta_user_free(&c.found);

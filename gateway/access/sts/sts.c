@@ -18,6 +18,7 @@
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
+#include "meta/command/revision.h"
 #include "policy/iam_check.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
@@ -30,7 +31,6 @@
 #include "store/store.h"
 
 #define WEB_ASKER "-" /* in the place of an access key */
-#define END_TRIES 8   /* when sign-outs of one user race */
 
 static bool has_form(const struct request *r)
 {
@@ -339,20 +339,18 @@ static void give_by_password(struct request *r, const struct sts_form *f)
 
 static int propose_end(struct request *r, struct err *err)
 {
-    for (int i = 0; i < END_TRIES; i++) {
-        int rc;
+    int rc = 0;
+
+    for (unsigned i = 0;
+         revision_retry_if(i, record_row_is_conflict(rc), &rc, err); i++) {
         buf_clear(&r->command);
         rc = sign_out_command(r->store, r->session, r->time_ms, &r->command,
                               err);
         if (rc == 0) {
             rc = request_propose_wait(r, NULL, err);
         }
-        if (!record_row_is_conflict(rc)) {
-            return rc;
-        }
     }
-    return err_set(err, ERR_BUSY,
-                   "too many sign-outs of this user at once; try again");
+    return rc;
 }
 
 /* A session needs no permission to end itself. */

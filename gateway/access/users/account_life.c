@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/decimal.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/mentions.h"
 #include "gateway/access/users/removed_imports.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/users/command_account.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_account.h"
@@ -14,52 +16,49 @@
 #include "store/identity/accounts.h"
 #include "store/store.h"
 
-int account_life_set_kind(struct request *r, const char *name,
-                          enum meta_account_kind kind, struct err *err)
+/* A new account's epoch is the time, because a counter would repeat after a
+ * restore. */
+static int put_terms(struct request *r, const char *name,
+                     enum meta_account_kind kind,
+                     enum command_account_mode mode, struct err *err)
 {
-    struct meta_account terms;
-    int rc = meta_barrier(r->store->meta, err);
-
-    if (rc == 0) {
-        rc = accounts_read(r->store, name, &terms, err);
-    }
-    if (rc != 0 || terms.kind == kind) {
-        return rc;
-    }
-    terms.kind = kind;
-    COMMAND(&r->command, ACCOUNT_TERMS, .name = bytes_of(name),
-            .kind = terms.kind, .epoch = terms.epoch,
-            .mode = COMMAND_ACCOUNT_SET);
-    return identities_propose(r, err);
-}
-
-/* The time is the epoch, because a counter would repeat after a restore. */
-static int claim_name(struct request *r, const char *name,
-                      enum meta_account_kind kind, struct err *err)
-{
-    struct meta_account terms;
+    struct meta_account terms = {};
     int rc = meta_barrier(r->store->meta, err);
 
     if (rc == 0) {
         rc = meta_account_local(r->store->meta, name, &terms, err);
     }
-    if (rc == 0) {
-        terms.epoch = r->time_ms > terms.epoch ? r->time_ms : terms.epoch + 1;
-    } else if (rc != ERR_NOT_FOUND) {
+    if (rc != 0 && rc != ERR_NOT_FOUND) {
         return rc;
     }
-    terms.kind = kind;
-    COMMAND(&r->command, ACCOUNT_TERMS, .name = bytes_of(name),
-            .kind = terms.kind, .epoch = terms.epoch,
-            .mode = COMMAND_ACCOUNT_NEW);
+    if (mode == COMMAND_ACCOUNT_SET && terms.kind == kind) {
+        return 0;
+    }
+    const char *read = rc == 0 ? DECIMAL(terms.epoch) : "";
+
+    if (mode == COMMAND_ACCOUNT_NEW && rc == 0) {
+        terms.epoch = r->time_ms > terms.epoch ? r->time_ms : terms.epoch + 1;
+    }
+    COMMAND(&r->command, ACCOUNT_TERMS, .name = bytes_of(name), .kind = kind,
+            .epoch = terms.epoch, .mode = mode);
+    revision_add(&r->command, meta_format(r->store->meta),
+                 REVISION_OF(bytes_of(read)));
     return identities_propose(r, err);
+}
+
+int account_life_set_kind(struct request *r, const char *name,
+                          enum meta_account_kind kind, struct err *err)
+{
+    return REVISION_RETRY(err,
+                          put_terms(r, name, kind, COMMAND_ACCOUNT_SET, err));
 }
 
 int account_life_create(struct request *r, const char *name,
                         enum meta_account_kind kind, const char *policy,
                         struct err *err)
 {
-    int rc = claim_name(r, name, kind, err);
+    int rc =
+        REVISION_RETRY(err, put_terms(r, name, kind, COMMAND_ACCOUNT_NEW, err));
 
     if (rc == 0) {
         COMMAND(&r->command, USER_PUT, .name = bytes_of(name),

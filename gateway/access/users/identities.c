@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/user_row.h"
 #include "store/identity/accounts.h"
@@ -22,7 +23,6 @@
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
-#define TRIES 5        /* when a record changes between read and commit */
 #define NUMBER_SIZE 24 /* of a u64 as text */
 
 int identities_propose(struct request *r, struct err *err)
@@ -121,12 +121,15 @@ int identities_change(struct request *r, const struct iam_sort *kind,
                                     struct err *err),
                       void *arg, struct err *err)
 {
-    for (int i = 0; i < TRIES; i++) {
+    bool overtaken = false;
+    int rc = 0;
+
+    for (unsigned i = 0; revision_retry_if(i, overtaken, &rc, err); i++) {
         struct meta_user found;
         struct iam_record record;
         struct buf text = {0};
-        bool overtaken = false;
-        int rc = identities_read(r, kind, row, &found, &record, err);
+        overtaken = false;
+        rc = identities_read(r, kind, row, &found, &record, err);
         if (rc == 0) {
             rc = change(&record, arg, err);
         }
@@ -148,13 +151,8 @@ int identities_change(struct request *r, const struct iam_sort *kind,
         buf_free(&text);
         iam_record_free(&record);
         meta_user_free(&found);
-        if (!overtaken) {
-            return rc;
-        }
     }
-    return err_set(err, ERR_BUSY,
-                   "the %s is being changed by other requests; try again",
-                   kind->type);
+    return rc;
 }
 
 /* ---- names ---- */

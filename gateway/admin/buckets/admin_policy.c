@@ -29,8 +29,11 @@
 #include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/buckets/command_record.h"
+#include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "policy/kept_locks.h"
 #include "policy/object_facts.h"
@@ -586,8 +589,15 @@ static int dry_run(struct request *r, const struct meta_bucket *bucket,
     return report_json(&p, policy, err);
 }
 
-static int propose(struct request *r, const char *bucket, const void *value,
-                   size_t len, struct err *err)
+/* One attempt to replace a policy. */
+struct attempt {
+    struct buf read; /* the present policy, on which the stored form depends */
+    bool has_read, is_outdated;
+};
+
+static int propose(struct request *r, const char *bucket,
+                   struct command_bytes value, struct attempt *a,
+                   struct err *err)
 {
     struct meta_proposal p = {.done = NULL};
     int rc = recode_keep_wanted(r->store, bucket, err);
@@ -595,11 +605,16 @@ static int propose(struct request *r, const char *bucket, const void *value,
     if (rc != 0) {
         return rc;
     }
+    buf_clear(&r->command);
     COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
-            .kind = META_CONFIG_STORE_POLICY, .value = bytes_at(value, len));
+            .kind = META_CONFIG_STORE_POLICY, .value = value);
     command_add_more(&r->command, 0,
                      &(struct command_more){.keeps_link = true});
+    if (a->has_read) {
+        command_config_replaces(&r->command, bytes_of_buf(&a->read));
+    }
     rc = request_propose_wait(r, &p, err);
+    a->is_outdated = rc == ERR_PRECONDITION;
     bucket_rules_forget(r->store, bucket);
     if (rc == 0) {
         site_record_setting(r->store, bucket, META_CONFIG_STORE_POLICY);
@@ -619,7 +634,8 @@ static int propose(struct request *r, const char *bucket, const void *value,
 }
 
 static int put(struct request *r, const struct meta_bucket *bucket,
-               const struct store_policy *policy, struct err *err)
+               const struct store_policy *policy, struct attempt *a,
+               struct err *err)
 {
     int rc = refuse_slips(r, bucket, err);
 
@@ -633,7 +649,7 @@ static int put(struct request *r, const struct meta_bucket *bucket,
     if (rc != 0) {
         return rc;
     }
-    rc = propose(r, bucket->name, r->document.data, r->document.len, err);
+    rc = propose(r, bucket->name, bytes_of_buf(&r->document), a, err);
     if (rc == 0) {
         policy_notices(r, bucket, policy);
     }
@@ -641,30 +657,29 @@ static int put(struct request *r, const struct meta_bucket *bucket,
 }
 
 /* The caller reports an invalid policy, and a bucket that does not exist. */
-static int convert_to_stored(struct request *r, struct err *err)
+static int convert_to_stored(struct request *r, const struct buf *written,
+                             struct buf *read, struct err *err)
 {
-    struct json_tree *tree = json_tree_of((const char *)r->document.data);
+    struct json_tree *tree = json_tree_of((const char *)written->data);
     const char *name = json_text_or(json_tree_root(tree), "bucket", "");
-    struct meta_bucket bucket = {};
-    int rc = meta_bucket_get(r->store->meta, name, &bucket, err);
-    struct buf stored = {};
+    int rc = meta_record_get(r->store->meta, name,
+                             (enum meta_record_kind)META_CONFIG_STORE_POLICY,
+                             read, err);
 
-    policy_text_replace(
-        r->document.data, r->document.len,
-        (const char *)bucket.config[META_CONFIG_STORE_POLICY].value, &stored);
     buf_free(&r->document);
-    r->document = stored;
-    meta_bucket_free(&bucket);
+    policy_text_replace(written->data, written->len, (const char *)read->data,
+                        &r->document);
     json_tree_free(tree);
     return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
-int admin_policy_put(struct request *r, struct err *err)
+static int put_once(struct request *r, const struct buf *written,
+                    struct attempt *a, struct err *err)
 {
     const struct buf *text = &r->document;
     struct meta_bucket bucket = {.owner = NULL};
     struct store_policy *policy = NULL;
-    int rc = admin_boolean(r, "copied") ? 0 : convert_to_stored(r, err);
+    int rc = a->has_read ? convert_to_stored(r, written, &a->read, err) : 0;
 
     if (rc != 0) {
         return rc;
@@ -681,10 +696,25 @@ int admin_policy_put(struct request *r, struct err *err)
     if (rc == 0 && admin_boolean(r, "dry-run")) {
         rc = dry_run(r, &bucket, policy, err);
     } else if (rc == 0) {
-        rc = put(r, &bucket, policy, err);
+        rc = put(r, &bucket, policy, a, err);
     }
     meta_bucket_free(&bucket);
     store_policy_free(policy);
+    return rc;
+}
+
+int admin_policy_put(struct request *r, struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf written = {};
+    struct attempt a = {.has_read = !admin_boolean(r, "copied")};
+    int rc = 0;
+
+    buf_append(&written, r->document.data, r->document.len);
+    for (unsigned i = 0; revision_retry_if(i, a.is_outdated, &rc, err); i++) {
+        a.is_outdated = false;
+        rc = put_once(r, &written, &a, err);
+        buf_free(&a.read);
+    }
     return rc;
 }
 
@@ -785,7 +815,7 @@ int admin_policy_remove(struct request *r, struct err *err)
         return rc;
     }
     policy_notices(r, &bucket, NULL);
-    rc = propose(r, bucket.name, NULL, 0, err);
+    rc = propose(r, bucket.name, bytes_of(nullptr), &(struct attempt){}, err);
     meta_bucket_free(&bucket);
     return rc;
 }

@@ -23,6 +23,7 @@
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
@@ -141,12 +142,12 @@ static int put_terms(struct request *r, const char *name, const char *old,
 int admin_device_group_put(struct request *r, struct err *err)
 {
     const char *name = admin_member_text(r, "name", "");
-    int rc = ERR_PRECONDITION;
+    int rc = 0;
 
     if (device_name_check("name", name, err) != 0) {
         return ERR_BAD_INPUT;
     }
-    for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_PRECONDITION; i++) {
+    for (unsigned i = 0; revision_retry(i, &rc, err); i++) {
         struct meta_device_group old = {.defaults = NULL};
 
         rc = admin_device_group_find(r, name, &old, err);

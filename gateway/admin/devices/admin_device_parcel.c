@@ -18,6 +18,7 @@
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
 #include "meta/tables/history/meta_timeline.h"
@@ -357,7 +358,8 @@ static int make_offer(struct request *r, struct view *v, struct parcel_offer *o,
 }
 
 /* Returns ERR_BUSY if another request changed the group meanwhile. */
-static int change(struct request *r, uint64_t share, struct err *err)
+static int change(struct request *r, uint64_t share, bool *is_outdated,
+                  struct err *err)
 {
     struct view v = {.place = NULL};
     struct parcel_offer o = {.id = 0};
@@ -372,7 +374,7 @@ static int change(struct request *r, uint64_t share, struct err *err)
         device_parcels_put(v.group.defaults, &o, &defaults);
         rc = admin_device_group_replace(r, v.group.name, v.group.defaults,
                                         &defaults, err);
-        rc = rc == ERR_PRECONDITION ? ERR_BUSY : rc;
+        *is_outdated = rc == ERR_PRECONDITION;
     }
     buf_free(&defaults);
     view_free(&v);
@@ -382,10 +384,12 @@ static int change(struct request *r, uint64_t share, struct err *err)
 int admin_device_parcel_put(struct request *r, struct err *err)
 {
     uint64_t share = admin_number(r, "share");
-    int rc, tries = 0;
+    bool is_outdated = false;
+    int rc = 0;
 
-    do {
-        rc = change(r, share, err);
-    } while (rc == ERR_BUSY && ++tries < DEVICE_TRIES_MAX);
+    for (unsigned i = 0; revision_retry_if(i, is_outdated, &rc, err); i++) {
+        is_outdated = false;
+        rc = change(r, share, &is_outdated, err);
+    }
     return admin_device_error(r, rc, err);
 }

@@ -25,6 +25,7 @@
 #include "gateway/http/admin_input.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
@@ -70,7 +71,7 @@ static int spread(struct request *r, const char *group,
     return rc;
 }
 
-/* Returns ERR_PRECONDITION if a patch was made for an outdated policy. */
+/* Returns ERR_PRECONDITION if the group no longer has the policy of @old. */
 static int change_group(struct request *r, const struct meta_device_group *old,
                         const struct device_change *change, struct err *err)
 {
@@ -79,7 +80,6 @@ static int change_group(struct request *r, const struct meta_device_group *old,
                        : mem_strdup(change->own);
     const struct command_device_group g = {.name = bytes_of(old->name),
                                            .policy = bytes_of(policy)};
-    uint8_t digest[META_FINGERPRINT];
     int rc = device_policy_check(policy, strlen(policy), err);
 
     if (rc == 0) {
@@ -89,14 +89,9 @@ static int change_group(struct request *r, const struct meta_device_group *old,
         free(policy);
         return rc;
     }
-    if (change->patch != NULL) {
-        command_device_digest(bytes_of(old->policy), bytes_of(""), digest);
-        COMMAND(&r->command, DEVICE_GROUP_POLICY_IF, .group = g, .read = digest,
-                .time_ms = r->time_ms);
-    } else {
-        COMMAND(&r->command, DEVICE_GROUP_PUT, .group = g,
-                .time_ms = r->time_ms);
-    }
+    COMMAND(&r->command, DEVICE_GROUP_POLICY_IF, .group = g,
+            .read = REVISION_OF(bytes_of(old->policy), {}).bytes,
+            .time_ms = r->time_ms);
     rc = request_propose_wait(r, NULL, err);
     buf_clear(&r->command);
     if (rc == 0) {
@@ -113,9 +108,9 @@ static int set_for_group(struct request *r, const char *name,
                          const struct device_change *change, struct err *err)
 {
     const struct device_change renewal = {.ended = change->ended};
-    int rc = ERR_PRECONDITION;
+    int rc = 0;
 
-    for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_PRECONDITION; i++) {
+    for (unsigned i = 0; revision_retry(i, &rc, err); i++) {
         struct meta_device_group group = {.policy = NULL};
 
         rc = admin_device_group_find(r, name, &group, err);

@@ -13,6 +13,7 @@
 #include "gateway/edge/device_update.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
@@ -168,12 +169,13 @@ int admin_device_group_replace(struct request *r, const char *name,
     }
     if (old != NULL) {
         COMMAND(&r->command, DEVICE_GROUP_IF, .group = g,
-                .read = command_device_digest(bytes_of(old), bytes_of(""),
-                                              (uint8_t[META_FINGERPRINT]){0}),
+                .read = REVISION_OF(bytes_of(old), {}).bytes,
                 .time_ms = r->time_ms);
     } else {
         COMMAND(&r->command, DEVICE_GROUP_PUT, .group = g,
                 .time_ms = r->time_ms);
+        revision_add(&r->command, meta_format(r->store->meta),
+                     REVISION_OF({}, {}));
     }
     rc = request_propose_wait(r, NULL, err);
     buf_clear(&r->command);
@@ -184,9 +186,9 @@ int admin_device_group_replace(struct request *r, const char *name,
 static int change_offer(struct request *r, const char *name,
                         const struct device_offer *offer, struct err *err)
 {
-    int rc = ERR_PRECONDITION;
+    int rc = 0;
 
-    for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_PRECONDITION; i++) {
+    for (unsigned i = 0; revision_retry(i, &rc, err); i++) {
         struct meta_device_group old = {.defaults = NULL};
         struct buf defaults = {0};
         rc = meta_device_group_get(r->store->meta, name, &old, err);

@@ -32,6 +32,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/recordings/device_erasures.h"
 #include "gateway/s3/sealed/edge_seal_mode.h"
+#include "meta/command/revision.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
@@ -292,6 +293,10 @@ static int propose_row(struct request *r, const struct asked *a,
         return rc;
     }
     device_row_command(old, &d, r->time_ms, &r->command);
+    if (old == nullptr) {
+        revision_add(&r->command, meta_format(r->store->meta),
+                     REVISION_OF({}, {}));
+    }
     rc = request_propose_wait(r, nullptr, err);
     buf_clear(&r->command);
     if (rc != 0) {
@@ -358,14 +363,14 @@ static int add_device(struct request *r, const struct asked *a,
     uint8_t hash[DIGEST_MAX];
     struct pki_token code;
     bool enrolled = false;
-    int rc = admin_device_code(r->store, &code, hash, err), tries = 0;
+    int rc = admin_device_code(r->store, &code, hash, err);
 
     if (rc != 0) {
         return rc;
     }
-    do {
+    for (unsigned i = 0; revision_retry_if(i, rc == ERR_BUSY, &rc, err); i++) {
         rc = store_device(r, a, group, hash, &enrolled, err);
-    } while (rc == ERR_BUSY && ++tries < DEVICE_TRIES_MAX);
+    }
     /* The policy is in place before anybody has the code. */
     if (rc == 0) {
         rc = device_policy_renew(r, a->name, a->ended, err);

@@ -14,7 +14,6 @@
  *     POST ?level=L&keys=plain|hashed&keep_ms=T    what is not said stays
  *     POST ?checkpoint       sign the last entry; its number, as JSON
  */
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,6 +25,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/audit/audit_check.h"
 #include "meta/tables/audit/meta_audit.h"
 #include "meta/tables/users/meta_user.h"
@@ -34,8 +34,7 @@
 #include "store/logs/audit.h"
 #include "store/store.h"
 
-#define VERIFY_PAGE 5000 /* entries, unless the request says otherwise */
-#define TRIES_MAX 100 /* each fails only because another change succeeds */
+#define VERIFY_PAGE 5000     /* entries, unless the request says otherwise */
 #define RESUME_BYTES_MAX 768 /* more than audit_check_save writes */
 
 static int show_state(struct request *r, struct err *err)
@@ -313,24 +312,6 @@ static int change_once(struct request *r, struct err *err)
     return audit_set(r, &read.set, &set, err);
 }
 
-/* The command has all settings. This server's changes take turns, so that only
- * those of other servers make one start again. */
-static int change(struct request *r, struct err *err)
-{
-    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-    int rc = ERR_PRECONDITION;
-
-    pthread_mutex_lock(&mutex);
-    for (int i = 0; i < TRIES_MAX && rc == ERR_PRECONDITION; i++) {
-        rc = change_once(r, err);
-    }
-    pthread_mutex_unlock(&mutex);
-    if (rc == ERR_PRECONDITION) {
-        return err_set(err, ERR_BUSY, "the audit log's settings keep changing");
-    }
-    return rc;
-}
-
 int admin_audit_set(struct request *r, struct err *err)
 {
     bool signs = admin_boolean(r, "checkpoint");
@@ -344,7 +325,7 @@ int admin_audit_set(struct request *r, struct err *err)
             err, ERR_BAD_INPUT,
             "one of level, keys, keep_ms and checkpoint is required");
     }
-    rc = changes ? change(r, err) : 0;
+    rc = changes ? REVISION_RETRY(err, change_once(r, err)) : 0;
     if (rc != 0 || !signs) {
         return rc;
     }

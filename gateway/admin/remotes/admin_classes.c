@@ -13,6 +13,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/classes/meta_away.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "policy/store_policy.h"
@@ -455,7 +456,6 @@ static int change(struct request *r, change_fn *fn, struct err *err)
 {
     const char *name = admin_param(r, "name");
     struct outcome out = {.err = err};
-    int rc = ERR_PRECONDITION;
 
     if (!s3_lifecycle_is_class_name(name)) {
         return err_set(
@@ -464,9 +464,8 @@ static int change(struct request *r, change_fn *fn, struct err *err)
             "and must not be STANDARD",
             META_CLASS_NAME_MAX);
     }
-    for (int i = 0; i < CLASS_TRIES && rc == ERR_PRECONDITION; i++) {
-        rc = try_change(r, name, fn, &out);
-    }
+    int rc = REVISION_RETRY(err, try_change(r, name, fn, &out));
+
     admin_warn(r, out.warning);
     return rc == ERR_BUCKET_STATE
                ? admin_refuse(r, S3_PreconditionFailed, "%s", err->text)

@@ -13,6 +13,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/tables/events/command_event.h"
 #include "meta/tables/events/command_refused.h"
 #include "meta/tables/events/command_task.h"
@@ -76,6 +77,8 @@ static int check_name(const char *name, struct err *err)
 
 /* What is asked for; borrowed from the request's body. */
 struct asked {
+    struct revision read; /* of the target that is replaced */
+    bool is_outdated;
     const char *name, *url;
     const char *secret;   /* NULL: none is said */
     const char *password; /* NULL if none is given */
@@ -140,8 +143,7 @@ static int read_asked(struct request *r, struct asked *a, struct err *err)
                         .url = admin_member_text(r, "url", ""),
                         .secret = admin_member_text(r, "secret", NULL),
                         .password = admin_member_text(r, "password", NULL),
-                        .users = admin_member_text(r, "users", NULL),
-                        .room = admin_member_number(r, "room")};
+                        .users = admin_member_text(r, "users", NULL)};
     if (check_name(a->name, err) != 0 ||
         (a->users != NULL && check_users(a->users, err) != 0)) {
         return ERR_BAD_INPUT;
@@ -149,19 +151,23 @@ static int read_asked(struct request *r, struct asked *a, struct err *err)
     return check_url(a, err);
 }
 
-static int propose(struct request *r, const struct asked *a, const char *secret,
+static int propose(struct request *r, struct asked *a, const char *secret,
                    struct err *err)
 {
     buf_wipe(&r->command);
     COMMAND(&r->command, EVENT_TARGET, .name = bytes_of(a->name),
             .url = bytes_of(a->url), .secret = bytes_of(secret),
             .room = a->room, .time_ms = r->time_ms);
-    return request_propose_wait(r, NULL, err);
+    revision_add(&r->command, meta_format(r->store->meta), a->read);
+    int rc = request_propose_wait(r, NULL, err);
+
+    a->is_outdated = rc == ERR_PRECONDITION;
+    return rc;
 }
 
 /* Stores an HTTP target, which replaces @old unless that is NULL. If it needs a
  * new secret, that is written to @drawn. */
-static int put_endpoint(struct request *r, const struct asked *a,
+static int put_endpoint(struct request *r, struct asked *a,
                         const struct meta_event_target *old, char *drawn,
                         struct err *err)
 {
@@ -203,7 +209,7 @@ static bool keeps_password(const struct meta_event_target *old,
 }
 
 /* Stores a broker target, which replaces @old unless that is NULL. */
-static int put_broker(struct request *r, const struct asked *a,
+static int put_broker(struct request *r, struct asked *a,
                       const struct meta_event_target *old, struct err *err)
 {
     const char *password = a->password != NULL ? a->password : "";
@@ -239,6 +245,8 @@ static int store_target(struct request *r, struct asked *a, char *drawn,
     for (size_t i = 0; i < count; i++) {
         old = strcmp(list[i].name, a->name) == 0 ? &list[i] : old;
     }
+    a->read = meta_event_target_revision(old);
+    a->room = admin_member_number(r, "room");
     if (a->room == 0) {
         a->room = old != nullptr ? old->room : EVENT_ROOM;
     }
@@ -261,8 +269,14 @@ int admin_event_target(struct request *r, struct err *err)
     struct asked a;
     char drawn[2 * SECRET_BYTES + 1] = "";
     int rc = read_asked(r, &a, err);
+    const bool is_valid = rc == 0;
 
-    rc = rc == 0 ? store_target(r, &a, drawn, err) : rc;
+    for (unsigned i = 0;
+         is_valid && revision_retry_if(i, a.is_outdated, &rc, err); i++) {
+        a.is_outdated = false;
+        drawn[0] = '\0';
+        rc = store_target(r, &a, drawn, err);
+    }
     if (rc == 0) {
         json_write_text(r->json, "name", a.name);
         json_write_text(r->json, "secret", drawn);

@@ -21,12 +21,11 @@
 #include "gateway/signin/directory.h"
 #include "gateway/signin/provider_settings.h"
 #include "gateway/signin/signin.h"
+#include "meta/command/revision.h"
 #include "meta/tables/users/command_user.h"
 #include "store/identity/person.h"
 #include "store/identity/web_token.h"
 #include "store/store.h"
-
-#define TRIES 16 /* a script may set many rules of one provider at once */
 
 static int show_error(struct request *r, int rc, const struct err *err)
 {
@@ -117,10 +116,13 @@ static int change(struct request *r, const char *which,
                                struct err *err),
                   struct err *err)
 {
-    for (int i = 0; i < TRIES; i++) {
+    bool again = false;
+    int rc = 0;
+
+    for (unsigned i = 0; revision_retry_if(i, again, &rc, err); i++) {
         struct record_row p;
-        int rc = provider_find(r->store, which, &p, err);
-        bool again = false;
+        rc = provider_find(r->store, which, &p, err);
+        again = false;
         if (rc == 0) {
             rc = apply(r, &p, err);
         }
@@ -129,13 +131,8 @@ static int change(struct request *r, const char *which,
             again = record_row_is_conflict(rc);
         }
         record_row_free(&p);
-        if (!again) {
-            return rc;
-        }
     }
-    return err_set(
-        err, ERR_BUSY,
-        "the provider is being changed by other requests; try again");
+    return rc;
 }
 
 static int sign_out(struct request *r, struct err *err)

@@ -28,6 +28,7 @@
 #include "gateway/s3/replicas/s3_link.h"
 #include "gateway/s3/s3_class.h"
 #include "gateway/s3/s3_expiry.h"
+#include "meta/tables/buckets/command_record.h"
 #include "meta/tables/events/event.h"
 #include "meta/tables/replication/command_link.h"
 #include "store/documents/config_judge.h"
@@ -250,23 +251,44 @@ static void warn_of_read_events(const struct request *r,
     }
 }
 
-static void set_config(struct request *r, const struct config *c,
-                       const struct buf *value, int status)
+/* A link takes over parts of the one that the bucket had @before. Clients
+ * repeat a request that ends in ERR_BUSY. */
+static int replace_link(struct request *r, const struct meta_bucket *before,
+                        const struct buf *value, struct err *err)
 {
-    bool is_link = c->kind == META_CONFIG_REPLICATION;
-    struct meta_bucket before = {0};
-    struct err err = {{0}};
-    int rc =
-        is_link ? meta_bucket_get(r->store->meta, r->bucket, &before, &err) : 0;
+    buf_clear(&r->command);
+    command_config_rewrite(&r->command, before, META_CONFIG_REPLICATION,
+                           bytes_of_buf(value));
+    int rc = request_propose_wait(r, nullptr, err);
 
     if (rc == 0) {
-        rc =
-            request_configure(r, r->bucket, c->kind, bytes_of_buf(value), &err);
+        s3_link_changed(r, before, value);
     }
-    if (rc == 0 && is_link) {
-        s3_link_changed(r, &before, value);
+    return rc == ERR_PRECONDITION
+               ? err_set(err, ERR_BUSY,
+                         "another request has changed the link; try again")
+               : rc;
+}
+
+/* A @status of 204 means that the setting is deleted. */
+static void set_config(struct request *r, const struct config *c,
+                       struct buf *value, int status)
+{
+    bool is_link = c->kind == META_CONFIG_REPLICATION;
+    [[gnu::cleanup(meta_bucket_free)]] struct meta_bucket before = {};
+    struct err err = {{0}};
+
+    if ((is_link &&
+         !request_ok(r,
+                     meta_bucket_get(r->store->meta, r->bucket, &before, &err),
+                     &err)) ||
+        (status != 204 && !fits(r, c, value))) {
+        return;
     }
-    meta_bucket_free(&before);
+    int rc = is_link ? replace_link(r, &before, value, &err)
+                     : request_configure(r, r->bucket, c->kind,
+                                         bytes_of_buf(value), &err);
+
     if (rc == 0 && c->kind == META_CONFIG_LIFECYCLE && value->len > 0) {
         reply_header(r, SMALLEST, SMALLEST_ALL);
     }
@@ -314,7 +336,7 @@ void s3_put_bucket_config(struct request *r)
     }
     if (e != S3_OK) {
         reply_error(r, e, "%s", err.text);
-    } else if (fits(r, c, &value)) {
+    } else {
         set_config(r, c, &value, 200);
     }
     buf_free(&value);
@@ -322,7 +344,7 @@ void s3_put_bucket_config(struct request *r)
 
 void s3_delete_bucket_config(struct request *r)
 {
-    const struct buf none = {0};
+    struct buf none = {0};
 
     if (r->op != S3_OP_DeleteBucketReplication || s3_link_may_end(r)) {
         set_config(r, config_of(r->op), &none, 204);

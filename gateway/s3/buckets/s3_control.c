@@ -1,6 +1,5 @@
 #include "gateway/s3/buckets/s3_control.h"
 
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -10,6 +9,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/http/request.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/command_record.h"
@@ -22,9 +22,6 @@
 
 #define TAGS S3_CONTROL_PATH "tags/"
 #define XMLNS "http://awss3control.amazonaws.com/doc/2018-08-20/"
-#define TRIES_MAX                                              \
-    100 /* each one fails only because another change succeeds \
-         */
 
 /* The bucket of arn:aws:s3:::NAME or arn:aws:s3:REGION:ACCOUNT:bucket/NAME. */
 static bool take_bucket(struct request *r, const char *escaped)
@@ -186,18 +183,14 @@ static bool change_once(struct request *r, const struct s3_tags *added)
     return is_answered;
 }
 
-/* The catalogue replaces a bucket's tags as a whole. This server's changes take
- * turns, so that only those of other servers make one start again. */
+/* The catalogue replaces a bucket's tags as a whole. */
 static void change(struct request *r, const struct s3_tags *added)
 {
-    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
     bool is_answered = false;
 
-    pthread_mutex_lock(&mutex);
-    for (int i = 0; i < TRIES_MAX && !is_answered; i++) {
+    for (unsigned i = 0; i < REVISION_TRIES_MAX && !is_answered; i++) {
         is_answered = change_once(r, added);
     }
-    pthread_mutex_unlock(&mutex);
     if (!is_answered) {
         reply_error(r, S3_SlowDown, "the bucket's tags keep changing");
     }

@@ -243,18 +243,6 @@ int audit_note_deletion(struct step *s, const struct command_bytes *key,
 
 /* ---- the commands ---- */
 
-/* Returns true if the proposer has read other settings than those of @l. */
-static bool is_overtaken(const struct command *c, const struct log *l)
-{
-    uint8_t digest[DIGEST_MAX];
-
-    if (c->more.replaces == NULL) {
-        return false;
-    }
-    command_audit_digest(&l->set, digest);
-    return memcmp(digest, c->more.replaces, META_RECORD_DIGEST) != 0;
-}
-
 static int change_settings(struct step *s, const struct command_audit_append *c,
                            struct log *l)
 {
@@ -341,10 +329,6 @@ int apply_audit_append(struct step *s, const struct command_audit_append *c)
         return rc;
     }
     rc = log_get(s, &l);
-    if (rc == 0 && is_overtaken(s->c, &l)) {
-        s->status = ERR_PRECONDITION;
-        return 0;
-    }
     if (rc == 0 && c->set) {
         rc = change_settings(s, c, &l);
     }

@@ -77,9 +77,6 @@ int apply_bucket_config(struct step *s, const struct command_bucket_config *c)
 
     audit_detail(s, "kind=%s%s", config_name(c->kind),
                  c->value.len == 0 ? " removed" : "");
-    if (rc == 0 && s->status == 0 && s->c->more.replaces != NULL) {
-        rc = record_judge_unchanged(s, id, c->kind, s->c->more.replaces);
-    }
     if (rc == 0 && s->status == 0) {
         rc = version_config(s, c, id);
     }

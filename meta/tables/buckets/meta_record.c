@@ -4,11 +4,9 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "meta/command/revision.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/buckets/command_record.h"
-
-/* Each failed attempt means that another writer has succeeded. */
-#define ATTEMPTS_MAX 1000
 
 int meta_record_get(struct meta *m, const char *bucket,
                     enum meta_record_kind kind, struct buf *out,
@@ -105,13 +103,11 @@ static int change_once(struct meta *m, const struct meta_record_change *c,
 int meta_record_change(struct meta *m, const struct meta_record_change *c,
                        struct err *err)
 {
-    for (int i = 0; i < ATTEMPTS_MAX; i++) {
-        bool again;
-        int rc = change_once(m, c, &again, err);
-        if (!again) {
-            return rc;
-        }
+    bool again = false;
+    int rc = 0;
+
+    for (unsigned i = 0; revision_retry_if(i, again, &rc, err); i++) {
+        rc = change_once(m, c, &again, err);
     }
-    return err_set(err, ERR_BUSY, "%s: too many changes at the same time",
-                   c->bucket);
+    return rc;
 }

@@ -16,26 +16,18 @@
 
 static int judge_class(struct step *s, const struct command_class_put *c)
 {
-    struct query q = step_query(s, SQL("SELECT name, document FROM class"));
-    bool same = c->read.len == 0, known = true;
-    size_t others = 0;
-    int rc;
+    bool known = true;
+    uint64_t others = 0;
+    int rc = step_number(
+        s, &others,
+        SQL("SELECT count(*) FROM class WHERE name <> ?1", TEXT(c->name)));
 
-    while (query_next(&q)) {
-        if (column_is(q.row, 0, &c->name)) {
-            same = column_is(q.row, 1, &c->read);
-        } else {
-            others++;
-        }
-    }
-    rc = query_close(&q);
     if (rc == 0 && c->remote.len > 0) {
         rc = remote_exists(s, &c->remote, &known);
     }
-    s->status = !same                        ? ERR_PRECONDITION
-                : !known                     ? ERR_NOT_FOUND
-                : others >= META_CLASSES_MAX ? ERR_LIMIT
-                                             : 0;
+    if (!known || others >= META_CLASSES_MAX) {
+        s->status = known ? ERR_LIMIT : ERR_NOT_FOUND;
+    }
     return rc;
 }
 

@@ -224,38 +224,11 @@ int apply_device_put(struct step *s, const struct command_device_put *c)
     return found ? change(s, &c->device) : insert(s, &c->device);
 }
 
-/* Sets the status unless @texts returns the two texts whose digest the command
- * carries. */
-static int judge_seen(struct step *s, const uint8_t *read, struct sql texts)
-{
-    struct query q = step_query(s, texts);
-
-    if (query_next(&q)) {
-        struct command_bytes a = column_bytes(q.row, 0);
-        struct command_bytes b = column_bytes(q.row, 1);
-        uint8_t digest[META_FINGERPRINT];
-        command_device_digest(a, b, digest);
-        if (memcmp(digest, read, sizeof digest) != 0) {
-            s->status = ERR_PRECONDITION;
-        }
-    } else {
-        s->status = ERR_NOT_FOUND;
-    }
-    return query_close(&q);
-}
-
 int apply_device_put_if(struct step *s, const struct command_device_put_if *c)
 {
-    int rc =
-        judge_seen(s, c->read,
-                   SQL("SELECT policy, settings FROM device WHERE name = ?1",
-                       TEXT(c->device.name)));
-
     s->audit.as = COMMAND_DEVICE_PUT;
-    return rc == 0 && s->status == 0
-               ? apply_device_put(
-                     s, &(struct command_device_put){c->device, c->time_ms})
-               : rc;
+    return apply_device_put(
+        s, &(struct command_device_put){c->device, c->time_ms});
 }
 
 /* Status ERR_EXISTS: another device has the command's key. */
@@ -442,38 +415,18 @@ int apply_device_group_put(struct step *s,
                U64(c->group.expires_ms), U64(c->group.uses)));
 }
 
-/* Call it after judge_seen. */
-static int put_group_if_seen(struct step *s,
-                             const struct command_device_group_if *c)
-{
-    s->audit.as = COMMAND_DEVICE_GROUP_PUT;
-    if (s->status != 0) {
-        return 0;
-    }
-    return apply_device_group_put(
-        s, &(struct command_device_group_put){c->group, c->time_ms});
-}
-
 int apply_device_group_if(struct step *s,
                           const struct command_device_group_if *c)
 {
-    int rc =
-        judge_seen(s, c->read,
-                   SQL("SELECT defaults, '' FROM device_group WHERE name = ?1",
-                       TEXT(c->group.name)));
-
-    return rc != 0 ? rc : put_group_if_seen(s, c);
+    s->audit.as = COMMAND_DEVICE_GROUP_PUT;
+    return apply_device_group_put(
+        s, &(struct command_device_group_put){c->group, c->time_ms});
 }
 
 int apply_device_group_policy_if(struct step *s,
                                  const struct command_device_group_if *c)
 {
-    int rc =
-        judge_seen(s, c->read,
-                   SQL("SELECT policy, '' FROM device_group WHERE name = ?1",
-                       TEXT(c->group.name)));
-
-    return rc != 0 ? rc : put_group_if_seen(s, c);
+    return apply_device_group_if(s, c);
 }
 
 int apply_device_group_remove(struct step *s,

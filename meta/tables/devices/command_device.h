@@ -98,16 +98,7 @@ struct command_device_end {
 };
 FIELD_LIST(device_end, FIELD_U64(number, 1, UINT64_MAX, .role = AS_DEVICE))
 
-/* Computes one digest over two texts, such as a device's policy and its
- * settings. A conditional command carries the digest of the values that the
- * proposer read, and fails if the stored values have a different digest.
- * Returns
- * @out. */
-const uint8_t *command_device_digest(struct command_bytes first,
-                                     struct command_bytes second,
-                                     uint8_t out[META_FINGERPRINT]);
-
-/* Like DEVICE_PUT, but only if @read is the digest of the device's policy and
+/* Like DEVICE_PUT, but only if @read is the revision of the device's policy and
  * settings. Fails with ERR_PRECONDITION if the policy or the settings have
  * changed, and with ERR_NOT_FOUND if there is no such device. */
 struct command_device_put_if {
@@ -146,7 +137,7 @@ struct command_device_group_put {
 FIELD_LIST(device_group_put, FIELD_STRUCT(group, device_group),
            FIELD_TIME(time_ms))
 
-/* Like DEVICE_GROUP_PUT, but only if @read is the digest of the group's
+/* Like DEVICE_GROUP_PUT, but only if @read is the revision of the group's
  * defaults and an empty text. Fails with ERR_PRECONDITION if they have changed,
  * and with ERR_NOT_FOUND if there is no such group. DEVICE_GROUP_POLICY_IF does
  * the same with the group's policy. */

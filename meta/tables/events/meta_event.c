@@ -3,7 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/decimal.h"
 #include "base/mem.h"
+#include "meta/command/revision.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -32,6 +34,13 @@ static void target_drop(void *row)
 void meta_event_targets_free(struct meta_event_target *list, size_t count)
 {
     ROWS_FREE(list, count, target_drop);
+}
+
+struct revision meta_event_target_revision(const struct meta_event_target *t)
+{
+    return t == nullptr ? REVISION_OF({}, {}, {})
+                        : REVISION_OF(bytes_of(t->url), bytes_of(t->secret),
+                                      bytes_of(DECIMAL(t->room)));
 }
 
 static void event_row(sqlite3_stmt *s, void *row)

@@ -38,6 +38,8 @@ struct meta_event_target {
 int meta_event_targets(struct meta *m, struct meta_event_target **out,
                        size_t *count, struct err *err);
 void meta_event_targets_free(struct meta_event_target *list, size_t count);
+/* For an EVENT_TARGET that replaces @t, which is NULL if there is none. */
+struct revision meta_event_target_revision(const struct meta_event_target *t);
 
 struct meta_event {
     /* Increases with each event, and so orders the events of a key. */

@@ -3,7 +3,6 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "crypto/digest.h"
 #include "meta/apply/apply_step.h"
 
 /* ---- uploads ---- */
@@ -175,32 +174,11 @@ static int count_part(struct step *s, const struct command_part_put *c,
                : rc;
 }
 
-/* The option `replaces` has the digest of the ETag that the part must have. */
-static int part_judge_unchanged(struct step *s, uint64_t body, uint32_t number)
-{
-    struct query q = step_query(
-        s, SQL("SELECT etag FROM part WHERE body = ?1 AND number = ?2",
-               U64(body), U64(number)));
-    bool is_same = false;
-
-    if (query_next(&q)) {
-        const struct command_bytes etag = column_bytes(q.row, 0);
-        uint8_t digest[DIGEST_MAX];
-        digest_of(DIGEST_SHA256, etag.p, etag.len, digest);
-        is_same = memcmp(digest, s->c->more.replaces, META_RECORD_DIGEST) == 0;
-    }
-    s->status = is_same ? 0 : ERR_PRECONDITION;
-    return query_close(&q);
-}
-
 int apply_part_put(struct step *s, const struct command_part_put *c)
 {
     struct upload_row u;
     int rc = upload_find(s, c->upload, false, &u);
 
-    if (rc == 0 && s->status == 0 && s->c->more.replaces != NULL) {
-        rc = part_judge_unchanged(s, u.body, c->number);
-    }
     if (rc == 0 && s->status == 0) {
         s->bucket_flags = BUCKET_RULED; /* not read: it may be */
         rc = policy_judge_content(s, &c->content, u.bucket);

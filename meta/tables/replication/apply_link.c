@@ -466,59 +466,6 @@ static int set_ca(struct step *s, struct command_bytes name,
                   : SQL("DELETE FROM remote_ca WHERE remote = ?1", TEXT(name)));
 }
 
-/* The proposer reads again after a refusal, so that is not worth an entry in
- * the audit log. */
-static void judge_basis(struct step *s, const uint8_t stored[META_BASIS])
-{
-    if (memcmp(stored, s->c->more.basis, META_BASIS) != 0) {
-        s->status = ERR_PRECONDITION;
-        s->audit.skip = true;
-    }
-}
-
-static int judge_remote_basis(struct step *s, struct command_bytes name)
-{
-    struct query q = step_query(
-        s, SQL("SELECT url, region, access_key, secret, users, ca FROM remote"
-               " LEFT JOIN remote_ca ON remote = name WHERE name = ?1",
-               TEXT(name)));
-    struct command_remote r = {.name = name};
-    struct command_bytes ca = {NULL, 0};
-    uint8_t stored[META_BASIS];
-
-    if (query_next(&q)) {
-        r.url = column_bytes(q.row, 0);
-        r.region = column_bytes(q.row, 1);
-        r.access_key = column_bytes(q.row, 2);
-        r.secret = column_bytes(q.row, 3);
-        r.users = column_bytes(q.row, 4);
-        ca = column_bytes(q.row, 5);
-    }
-    command_remote_basis(&r, ca, stored);
-    judge_basis(s, stored);
-    return query_close(&q);
-}
-
-static int judge_marks_basis(struct step *s,
-                             const struct command_remote_identity *c)
-{
-    struct query q =
-        step_query(s, SQL("SELECT (SELECT url FROM remote WHERE name = ?1),"
-                          " (SELECT marks FROM remote_marks"
-                          " WHERE remote = ?1 AND bucket = ''),"
-                          " (SELECT marks FROM remote_marks"
-                          " WHERE remote = ?1 AND bucket = ?2)",
-                          TEXT(c->name), TEXT(c->bucket)));
-    uint8_t stored[META_BASIS];
-
-    if (query_next(&q)) {
-        command_marks_basis(column_bytes(q.row, 0), column_bytes(q.row, 1),
-                            column_bytes(q.row, 2), c->marks.len, stored);
-        judge_basis(s, stored);
-    }
-    return query_close(&q);
-}
-
 int apply_remote_put_ca(struct step *s, const struct command_remote_put_ca *c)
 {
     uint64_t remotes = 0;
@@ -529,10 +476,7 @@ int apply_remote_put_ca(struct step *s, const struct command_remote_put_ca *c)
     if (rc == 0) {
         rc = step_number(s, &remotes, SQL("SELECT count(*) FROM remote"));
     }
-    if (rc == 0 && s->c->more.basis != NULL) {
-        rc = judge_remote_basis(s, c->remote.name);
-    }
-    if (rc != 0 || s->status != 0) {
+    if (rc != 0) {
         return rc;
     }
     if (!found && remotes >= META_REMOTES_MAX) {
@@ -562,11 +506,6 @@ int apply_remote_put(struct step *s, const struct command_remote_put *c)
 int apply_remote_identity(struct step *s,
                           const struct command_remote_identity *c)
 {
-    int rc = s->c->more.basis != NULL ? judge_marks_basis(s, c) : 0;
-
-    if (rc != 0 || s->status != 0) {
-        return rc;
-    }
     s->audit.skip = s->c->more.actor.len == 0;
     s->a->access_changes += c->bucket.len == 0;
     return step_run(s, SQL("INSERT OR REPLACE INTO remote_marks SELECT name, "

@@ -20,18 +20,6 @@ int principal_exists(struct step *s, enum principal kind,
         SQL_OF(kind, "SELECT 1 FROM", " WHERE name = ?1", TEXT(*name)));
 }
 
-/* Is the policy still what was read? */
-static int same_policy(struct step *s, const struct command_bytes *read,
-                       const struct command_bytes *name, enum principal kind,
-                       bool *same)
-{
-    struct query q = step_query(
-        s, SQL_OF(kind, "SELECT policy FROM", " WHERE name = ?1", TEXT(*name)));
-
-    *same = query_next(&q) && column_is(q.row, 0, read);
-    return query_close(&q);
-}
-
 /* Is @name there, or, if it is to stand alone, another that differs from it by
  * case? */
 static int is_taken(struct step *s, const struct command_bytes *old_name,
@@ -62,7 +50,7 @@ static int note(struct step *s, enum principal kind,
 int principal_put(struct step *s, const struct command_user_put *c,
                   enum principal kind)
 {
-    bool found, same = true;
+    bool found;
     int rc = is_taken(s, &c->name, kind, &c->name, &found);
 
     if (rc != 0) {
@@ -73,13 +61,6 @@ int principal_put(struct step *s, const struct command_user_put *c,
          COMMAND_PUT_CREATE)) { /* to be made, and there; or not, and not */
         s->status = found ? ERR_EXISTS : ERR_NOT_FOUND;
         return 0;
-    }
-    if (c->read.p != NULL) {
-        rc = same_policy(s, &c->read, &c->name, kind, &same);
-    }
-    if (rc != 0 || !same) {
-        s->status = rc == 0 ? ERR_PRECONDITION : 0;
-        return rc;
     }
     s->a->access_changes++;
     rc = step_run(s, SQL_OF(kind, "INSERT INTO",
@@ -178,17 +159,7 @@ int apply_user_remove(struct step *s, const struct command_user_remove *c)
 
 int apply_user_remove_if(struct step *s, const struct command_user_remove_if *c)
 {
-    bool found, same = true;
-    int rc = principal_exists(s, PRINCIPAL_USER, &c->name, &found);
-
     s->audit.as = COMMAND_USER_REMOVE;
-    if (rc == 0 && found) {
-        rc = same_policy(s, &c->read, &c->name, PRINCIPAL_USER, &same);
-    }
-    if (rc != 0 || !same) {
-        s->status = rc == 0 ? ERR_PRECONDITION : 0;
-        return rc;
-    }
     return apply_user_remove(s, &(struct command_user_remove){c->name});
 }
 
@@ -234,21 +205,9 @@ int apply_key_put(struct step *s, const struct command_key_put *c)
 
 static int change_key(struct step *s, const struct command_key_set *c)
 {
-    struct query q =
-        step_query(s, SQL("SELECT user, terms FROM access_key"
-                          " LEFT JOIN key_terms USING (id) WHERE id = ?1",
-                          TEXT(c->access_key)));
-    int rc;
-
-    s->status = !query_next(&q) || !column_is(q.row, 0, &c->user)
-                    ? ERR_NOT_FOUND
-                : !column_is(q.row, 1, &c->read) ? ERR_PRECONDITION
-                                                 : 0;
-    if (query_close(&q) != 0 || s->status != 0) {
-        return q.status;
-    }
     s->a->access_changes++;
-    rc = revocation_note_key(s, REVOCATION_CHANGED, c->access_key);
+    int rc = revocation_note_key(s, REVOCATION_CHANGED, c->access_key);
+
     if (rc != 0 || c->secret.len == 0) {
         return rc;
     }

@@ -10,6 +10,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "crypto/digest.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/classes/meta_away.h"
@@ -188,10 +189,5 @@ static int try_update(struct store *store, const char *name,
 int class_update(struct store *store, const char *name, class_change_fn *change,
                  const void *arg, struct err *err)
 {
-    int rc = ERR_PRECONDITION;
-
-    for (int i = 0; i < CLASS_TRIES && rc == ERR_PRECONDITION; i++) {
-        rc = try_update(store, name, change, arg, err);
-    }
-    return rc;
+    return REVISION_RETRY(err, try_update(store, name, change, arg, err));
 }

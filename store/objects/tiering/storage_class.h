@@ -33,7 +33,6 @@ struct store;
 /* The longest list of zones, in bytes: 16 names of 63 bytes, with commas. */
 #define CLASS_ZONES_MAX 1024
 #define CLASS_PREFIX_MAX 47
-#define CLASS_TRIES 8 /* a job may change a class between read and commit */
 
 enum class_state {
     CLASS_OPEN,     /* it takes objects */

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/meta_record.h"
@@ -395,10 +396,15 @@ static int lead_follow(struct store *store, const struct meta_remote *r,
 
     if (rc == 0 && at != NULL && strcmp(at->remote, r->name) == 0 &&
         !http_endpoint_same(at->url, r->url)) {
-        rc = PROPOSE(store->meta, err, FOLLOW_SET, .remote = bytes_of(r->name),
-                     .url = bytes_of(r->url), .path = bytes_of(at->path),
-                     .author = bytes_of_buf(&at->author),
-                     .time_ms = store_date_ms(store));
+        struct buf command = {};
+        COMMAND(&command, FOLLOW_SET, .remote = bytes_of(r->name),
+                .url = bytes_of(r->url), .path = bytes_of(at->path),
+                .author = bytes_of_buf(&at->author),
+                .time_ms = store_date_ms(store));
+        revision_add(&command, meta_format(store->meta),
+                     REVISION_OF(bytes_of(at->url), bytes_of(at->path),
+                                 bytes_of_buf(&at->author)));
+        rc = propose_and_free(store->meta, &command, err);
     }
     meta_follows_free(&all);
     return rc;
@@ -435,7 +441,7 @@ int remote_accept(struct store *store, const struct meta_remote *r,
     rc = remote_change_marks(store, r, "",
                              same ? replace_but_assumed : remote_replace_marks,
                              &a.seen, actor, err);
-    return rc != 0 ? rc : lead_follow(store, r, err);
+    return rc != 0 ? rc : REVISION_RETRY(err, lead_follow(store, r, err));
 }
 
 /* ---- one destination of links ---- */

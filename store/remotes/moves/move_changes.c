@@ -177,13 +177,12 @@ static void put_flag(struct buf *xml, const char *name, bool on)
     buf_printf(xml, "<%s>%s</%s>", name, on ? "true" : "false", name);
 }
 
-/* Adds RestrictPublicBuckets to the bucket's flags @block. The policy itself
- * stays, because it may also deny. */
+/* Adds RestrictPublicBuckets to the bucket's flags @block, which are not older
+ * than the setting @read. The policy itself stays, because it may also deny. */
 static int restrict_bucket(const struct move_page *p, unsigned block,
-                           struct err *err)
+                           const struct buf *read, struct err *err)
 {
-    struct buf xml = {0};
-    int rc;
+    struct buf xml = {0}, command = {};
 
     if ((block & ACCESS_RESTRICT) != 0) {
         return 0;
@@ -194,21 +193,27 @@ static int restrict_bucket(const struct move_page *p, unsigned block,
     put_flag(&xml, "BlockPublicPolicy", block & ACCESS_BLOCK_POLICY);
     put_flag(&xml, "RestrictPublicBuckets", true);
     buf_str(&xml, "</PublicAccessBlockConfiguration>");
-    rc = PROPOSE(
-        p->store->meta, err, BUCKET_CONFIG, .bucket = bytes_of(p->bucket),
-        .kind = META_CONFIG_PUBLIC_ACCESS, .value = bytes_of_buf(&xml));
+    COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(p->bucket),
+            .kind = META_CONFIG_PUBLIC_ACCESS, .value = bytes_of_buf(&xml));
+    command_config_replaces(&command, bytes_of_buf(read));
     buf_free(&xml);
-    return rc;
+    int rc = propose_and_free(p->store->meta, &command, err);
+
+    return rc == ERR_PRECONDITION ? ERR_BUSY : rc; /* until the next pass */
 }
 
 static int guard_public_access(const struct move_page *p, uint64_t policy,
                                struct move_tally *t, struct err *err)
 {
     struct access_bucket *b = NULL;
+    [[gnu::cleanup(buf_free)]] struct buf read = {};
     bool revoked = false;
-    int rc = access_bucket_read(p->store, p->bucket, &b, err);
+    int rc = meta_record_get(p->store->meta, p->bucket,
+                             (enum meta_record_kind)META_CONFIG_PUBLIC_ACCESS,
+                             &read, err);
 
     CHECK(p->state->switched_ms == 0);
+    rc = rc == 0 ? access_bucket_read(p->store, p->bucket, &b, err) : rc;
     if (rc == 0 && b->policy_public) {
         rc = ask_revoked(p, policy, &revoked, err);
     }
@@ -220,7 +225,7 @@ static int guard_public_access(const struct move_page *p, uint64_t policy,
             "bucket's whole block, run aws --endpoint-url THIS_STORE s3api "
             "delete-public-access-block --bucket %s",
             p->bucket);
-        rc = restrict_bucket(p, b->block, err);
+        rc = restrict_bucket(p, b->block, &read, err);
     }
     access_bucket_free(b);
     return rc;

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/buckets/command_record.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/replication/command_link.h"
@@ -24,6 +26,7 @@
 struct linked {
     struct meta_bucket bucket;
     struct s3_replication rules;
+    bool is_outdated; /* another writer has changed the link */
 };
 
 static int read_linked(struct store *store, const char *name, struct linked *l,
@@ -105,12 +108,17 @@ int site_judge_bucket(struct store *store, const char *bucket, struct err *err)
     return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
-static int set_config(struct store *store, const char *bucket,
-                      enum meta_config_kind kind, const void *value, size_t len,
-                      struct err *err)
+static int replace_link(struct store *store, struct linked *l,
+                        struct command_bytes value, struct err *err)
 {
-    return PROPOSE(store->meta, err, BUCKET_CONFIG, .bucket = bytes_of(bucket),
-                   .kind = kind, .value = bytes_at(value, len));
+    struct buf command = {};
+
+    command_config_rewrite(&command, &l->bucket, META_CONFIG_REPLICATION,
+                           value);
+    int rc = propose_and_free(store->meta, &command, err);
+
+    l->is_outdated = rc == ERR_PRECONDITION;
+    return rc;
 }
 
 bool site_versions_new_buckets(const struct site_state *s)
@@ -126,8 +134,10 @@ int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
 
     return c->len > 0 && c->value[0] == enabled
                ? 0
-               : set_config(store, bucket->name, META_CONFIG_VERSIONING,
-                            &enabled, sizeof enabled, err);
+               : PROPOSE(store->meta, err, BUCKET_CONFIG,
+                         .bucket = bytes_of(bucket->name),
+                         .kind = META_CONFIG_VERSIONING,
+                         .value = bytes_at(&enabled, sizeof enabled));
 }
 
 /* A site may come back with versions that were erased while it was out. The
@@ -148,9 +158,10 @@ static int order_checks(struct store *store, const char *bucket,
     return erased ? link_check_start(store, &order, NULL, err) : rc;
 }
 
-static int make_link(struct store *store, const struct meta_bucket *bucket,
+static int make_link(struct store *store, struct linked *l,
                      const struct site_state *group, struct err *err)
 {
+    const struct meta_bucket *bucket = &l->bucket;
     char next[META_REMOTE_NAME_MAX + 1];
     struct s3_link_plan plan = {.remote = remote_of(group->next, next),
                                 .bucket = bucket->name,
@@ -176,8 +187,7 @@ static int make_link(struct store *store, const struct meta_bucket *bucket,
                           err);
     }
     if (rc == 0) {
-        rc = set_config(store, bucket->name, META_CONFIG_REPLICATION,
-                        value.data, value.len, err);
+        rc = replace_link(store, l, bytes_of_buf(&value), err);
     }
     /* The first order outlasts a crash. But until the link had changed, another
      * site could replace it by asking for a check of the earlier link. */
@@ -193,16 +203,19 @@ static int make_link(struct store *store, const struct meta_bucket *bucket,
 int site_link(struct store *store, const char *bucket,
               const struct site_state *group, struct err *err)
 {
-    struct linked l;
-    int rc = read_linked(store, bucket, &l, err);
+    struct linked l = {};
+    int rc = 0;
 
-    if (rc == 0 && group == NULL && l.rules.options.group) {
-        rc = set_config(store, bucket, META_CONFIG_REPLICATION, "", 0, err);
-    } else if (rc == 0 && group != NULL && !leads_to(&l, group)) {
-        rc = judge(&l, err);
-        rc = rc == 0 ? make_link(store, &l.bucket, group, err) : rc;
+    for (unsigned i = 0; revision_retry_if(i, l.is_outdated, &rc, err); i++) {
+        rc = read_linked(store, bucket, &l, err);
+        if (rc == 0 && group == NULL && l.rules.options.group) {
+            rc = replace_link(store, &l, bytes_of(""), err);
+        } else if (rc == 0 && group != NULL && !leads_to(&l, group)) {
+            rc = judge(&l, err);
+            rc = rc == 0 ? make_link(store, &l, group, err) : rc;
+        }
+        linked_free(&l);
     }
-    linked_free(&l);
     return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "meta/command/revision.h"
 #include "meta/command/values.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/command_fetch.h"
@@ -274,7 +275,6 @@ static void secrets(void)
 static void devices(void)
 {
     const uint8_t *const codes[] = {ID("code"), NULL};
-    uint8_t digest[META_FINGERPRINT];
 
     for (int i = 0; i < 2; i++) {
         const struct command_device d = {BYTES("name"), BYTES("policy"),
@@ -291,17 +291,18 @@ static void devices(void)
         sample();
 
         COMMAND(out, DEVICE_PUT_IF, .device = d,
-                .read = command_device_digest(bytes_of("old policy"),
-                                              bytes_of("old settings"), digest),
+                .read = REVISION_OF(bytes_of("old policy"),
+                                    bytes_of("old settings"))
+                            .bytes,
                 .time_ms = TIME);
         sample();
         COMMAND(out, DEVICE_GROUP_PUT, .group = g, .time_ms = TIME);
         sample();
 
-        COMMAND(out, DEVICE_GROUP_IF, .group = g,
-                .read = command_device_digest(bytes_of("old settings"),
-                                              bytes_of(""), digest),
-                .time_ms = TIME);
+        COMMAND(
+            out, DEVICE_GROUP_IF, .group = g,
+            .read = REVISION_OF(bytes_of("old settings"), bytes_of("")).bytes,
+            .time_ms = TIME);
         sample();
     }
     COMMAND(out, DEVICE_GROUP_PUT, .group = {.name = BYTES("name")},
@@ -670,6 +671,9 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     COMMAND(out, BUCKET_CONFIG, .bucket = bytes_of("bucket"),
             .kind = META_CONFIG_STORE_POLICY, .value = bytes_of("value"));
     command_config_replaces(out, bytes_of("read"));
+    sample();
+    COMMAND(out, ACCOUNT_TERMS, .name = bytes_of("name"), .epoch = 2);
+    revision_add(out, 15, REVISION_OF(bytes_of("1")));
     sample();
     assert_samples(GOLDEN);
 }

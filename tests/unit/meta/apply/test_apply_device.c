@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "meta/command/revision.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "tests/lib/apply_base.h"
@@ -441,8 +442,7 @@ static int put_if(struct base *b, const char *policy, const char *settings)
                                      BYTES("new"), NULL, 0};
 
     COMMAND(&b->command, DEVICE_PUT_IF, .device = d,
-            .read = command_device_digest(bytes_of(policy), bytes_of(settings),
-                                          (uint8_t[META_FINGERPRINT]){0}),
+            .read = REVISION_OF(bytes_of(policy), bytes_of(settings)).bytes,
             .time_ms = 1);
     return go(b);
 }
@@ -453,8 +453,7 @@ static int group_if(struct base *b, const char *defaults)
                                            .defaults = BYTES("new")};
 
     COMMAND(&b->command, DEVICE_GROUP_IF, .group = g,
-            .read = command_device_digest(bytes_of(defaults), bytes_of(""),
-                                          (uint8_t[META_FINGERPRINT]){0}),
+            .read = REVISION_OF(bytes_of(defaults), bytes_of("")).bytes,
             .time_ms = 1);
     return go(b);
 }
