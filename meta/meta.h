@@ -317,7 +317,8 @@ struct meta_object {
      * bucket was linked. */
     bool is_weakened;
     /* True if a restore has brought the version back after its erasure, and a
-     * lock has kept it. No client and no link may get it. */
+     * lock has kept it. It then has no size, ETag, attributes, tags or content,
+     * unless it was read whole. */
     bool is_erased;
     /* True for a delete marker, which has only a version and a time. */
     bool is_marker;
@@ -339,7 +340,7 @@ struct meta_object {
     size_t tags_len;
 };
 /* Gets the current version of an object. With @with_content it also reads the
- * inline bytes and the manifest. */
+ * inline bytes and the manifest, or returns ERR_NOT_FOUND if it was erased. */
 int meta_object_get(struct meta *m, const char *bucket, const char *key,
                     bool with_content, struct meta_object *out,
                     struct err *err);
@@ -350,10 +351,12 @@ int meta_object_get(struct meta *m, const char *bucket, const char *key,
 int meta_version_get(struct meta *m, const char *bucket, const char *key,
                      uint64_t which, bool with_content, struct meta_object *out,
                      struct err *err);
+/* Gives even an erased version whole, for the work that erases it, or that
+ * looks after its bytes until then. Do not show or send the result. */
+int meta_version_get_whole(struct meta *m, const char *bucket, const char *key,
+                           uint64_t which, bool with_content,
+                           struct meta_object *out, struct err *err);
 void meta_object_free(struct meta_object *o);
-/* Takes the attributes and tags from @o if it has @is_erased. Call it before
- * you show them to anybody outside the store. */
-void meta_object_hide_erased(struct meta_object *o);
 
 struct meta_part {
     uint32_t number;
@@ -429,10 +432,10 @@ struct meta_list_query {
     uint64_t after_version;
     /* The page size, from 1 to 1000. Both keys and common prefixes count. */
     size_t max;
-    /* Not for uploads. It is meant for listings whose metadata leaves the
-     * store, so a version with @is_erased then has neither tags nor attributes.
-     */
-    bool with_tags;
+    bool with_tags; /* not for uploads */
+    /* Lists versions as meta_version_get_whole gives them, but sets no
+     * @is_erased. */
+    bool whole;
 };
 
 struct meta_list_entry {
@@ -462,7 +465,7 @@ struct meta_list_entry {
      * same key. */
     uint64_t order;
     bool is_marker, is_latest, is_replica;
-    bool is_erased; /* as in struct meta_object; only with @with_tags */
+    bool is_erased; /* as in struct meta_object */
 };
 
 struct meta_list {

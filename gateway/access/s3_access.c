@@ -270,14 +270,15 @@ bool s3_require_read(struct request *r, bool version, struct s3_reading *a)
 
 /* ---- when the object was read ---- */
 
-/* An ACL or tags that cannot be read allow nothing. */
+/* An ACL or tags that cannot be read, or were erased, allow nothing. */
 static bool judge_object(struct request *r, const struct s3_reading *a,
                          const struct meta_object *o, bool incidental)
 {
     struct access_question q = about(a->from, a->action, a->bucket, a->key);
     struct s3_tags tags = {0};
     struct acl acl = {.count = 0};
-    bool good = s3_tags_stored(o->tags, o->tags_len, &tags, NULL) == S3_OK;
+    bool good = !o->is_erased &&
+                s3_tags_stored(o->tags, o->tags_len, &tags, NULL) == S3_OK;
 
     q.action.opens = a->permit.opens;
     q.incidental = incidental;
@@ -295,8 +296,8 @@ static bool judge_object(struct request *r, const struct s3_reading *a,
     return good;
 }
 
-/* Returns true if @op learns nothing of an erased version but its locks and
- * what a listing shows. s3_get_open sees to that for a HEAD. */
+/* Returns true if @op needs nothing of an erased version but its name and its
+ * lock, which somebody may have to lift. */
 static bool reads_nothing(enum s3_op op)
 {
     switch (op) {
@@ -307,7 +308,6 @@ static bool reads_nothing(enum s3_op op)
         case S3_OP_PutObjectLegalHold:
         case S3_OP_PutObjectTagging:
         case S3_OP_DeleteObjectTagging:
-        case S3_OP_PutObjectAcl:
             return true;
         default:
             return false;

@@ -138,9 +138,6 @@ int device_read_object(struct store *store, const struct meta_object *object,
     struct sse_how how;
     int rc = 0;
 
-    if (object->is_erased) {
-        return err_set(err, ERR_NOT_FOUND, "the object was erased");
-    }
     sse_how_of(object->attrs, object->attrs_len, &how);
     if (how.kind == SSE_C) {
         return err_set(err, ERR_BAD_INPUT,

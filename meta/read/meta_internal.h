@@ -99,7 +99,7 @@ int meta_read_bucket(struct meta_db *db, const char *bucket, uint64_t *id,
  * bucket that meta_read_bucket has read last. */
 int meta_read_erased(struct meta_db *db, const char *key, uint64_t version,
                      uint64_t modified_ms, bool *out, struct err *err);
-/* Takes the attributes and tags from @e if its @version is returned. */
+/* Leaves only the name in @e if its @version is returned. */
 int meta_list_hide_erased(struct meta_db *db, uint64_t version,
                           struct meta_list_entry *e, struct err *err);
 

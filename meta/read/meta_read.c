@@ -341,20 +341,54 @@ static int get_version(struct meta *m, bool local, const char *bucket,
     return 0;
 }
 
+/* Leaves nothing of an erased version but its name and its lock. Returns @rc,
+ * the result of reading @o. */
+static int hide_erased(int rc, struct meta_object *o)
+{
+    if (rc == 0 && o->is_erased) {
+        free(o->attrs);
+        free(o->tags);
+        free(o->inline_bytes);
+        free(o->manifest);
+        o->attrs = o->tags = o->inline_bytes = o->manifest = nullptr;
+        o->size_bytes = o->attrs_len = o->tags_len = o->manifest_len = 0;
+        o->parts = 0;
+        memset(o->etag, 0, sizeof o->etag);
+    }
+    return rc;
+}
+
+int meta_version_get_whole(struct meta *m, const char *bucket, const char *key,
+                           uint64_t which, bool with_content,
+                           struct meta_object *out, struct err *err)
+{
+    return get_version(m, !READ_LOCAL, bucket, key, which, with_content, out,
+                       err);
+}
+
+int meta_listed_get_whole(struct meta *m, const char *bucket,
+                          const struct meta_list_entry *e, bool with_content,
+                          struct meta_object *out, struct err *err)
+{
+    return get_version(m, READ_LOCAL, bucket, e->name, e->version, with_content,
+                       out, err);
+}
+
 int meta_version_get(struct meta *m, const char *bucket, const char *key,
                      uint64_t which, bool with_content, struct meta_object *out,
                      struct err *err)
 {
-    return get_version(m, !READ_LOCAL, bucket, key, which, with_content, out,
-                       err);
+    return hide_erased(
+        meta_version_get_whole(m, bucket, key, which, with_content, out, err),
+        out);
 }
 
 int meta_listed_get(struct meta *m, const char *bucket,
                     const struct meta_list_entry *e, bool with_content,
                     struct meta_object *out, struct err *err)
 {
-    return get_version(m, READ_LOCAL, bucket, e->name, e->version, with_content,
-                       out, err);
+    return hide_erased(
+        meta_listed_get_whole(m, bucket, e, with_content, out, err), out);
 }
 
 int meta_object_get(struct meta *m, const char *bucket, const char *key,
@@ -368,20 +402,14 @@ int meta_object_get(struct meta *m, const char *bucket, const char *key,
         meta_object_free(&o);
         return err_set(err, ERR_NO_KEY, "%s", err_text(ERR_NO_KEY));
     }
+    if (rc == 0 && o.is_erased && with_content) {
+        meta_object_free(&o);
+        return err_set(err, ERR_NOT_FOUND, "the object was erased");
+    }
     if (rc == 0) {
         *out = o;
     }
     return rc;
-}
-
-void meta_object_hide_erased(struct meta_object *o)
-{
-    if (o->is_erased) {
-        free(o->attrs);
-        free(o->tags);
-        o->attrs = o->tags = NULL;
-        o->attrs_len = o->tags_len = 0;
-    }
 }
 
 void meta_object_free(struct meta_object *o)

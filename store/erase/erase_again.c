@@ -185,8 +185,8 @@ static int see_listed(const struct request *r, const struct meta_erased *listed,
     const struct meta_erase *lost = &r->lost->request;
     struct meta *m = r->merge->store->meta;
     struct meta_object o = {0};
-    int rc = meta_version_get(m, lost->bucket, listed->key, listed->version,
-                              false, &o, err);
+    int rc = meta_version_get_whole(m, lost->bucket, listed->key,
+                                    listed->version, false, &o, err);
     const struct meta_identity v = {lost->bucket,  listed->key, listed->version,
                                     o.modified_ms, o.number,    o.body};
     const struct command_erased item = {

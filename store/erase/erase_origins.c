@@ -64,7 +64,7 @@ static int read_lineage(struct meta *m, const char *bucket,
     const struct meta_list_entry entry = {.name = (char *)item->key.p,
                                           .version = item->version};
     struct meta_object o = {0};
-    int rc = meta_listed_get(m, bucket, &entry, false, &o, err);
+    int rc = meta_listed_get_whole(m, bucket, &entry, false, &o, err);
 
     if (rc == 0 && o.modified_ms == item->modified_ms && !o.hold &&
         o.retain_ms <= meta_clock_ms(m)) {

@@ -159,6 +159,7 @@ static int walk_versions(const struct erase_walk *w, struct err *err)
     const struct meta_list_entry *e;
     int rc = 0;
 
+    c.query.whole = true;
     c.query.exact = w->erase->selector == META_ERASE_VERSION ||
                     w->erase->selector == META_ERASE_KEY;
     if (is_later_slice(w)) {

@@ -15,6 +15,7 @@
 #include "base/names.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/events/command_event.h"
@@ -158,8 +159,9 @@ bool minio_hooks_owns(const char *url)
 
 /* The catalogue wants a secret, though MinIO's receivers check no signature. */
 static int put_target(struct store *store, const struct minio_hook *hook,
-                      const char *url, struct err *err)
+                      const char *url, struct revision read, struct err *err)
 {
+    struct buf command = {};
     uint8_t random[SECRET_BYTES];
     char drawn[2 * SECRET_BYTES + 1];
     struct secret stored;
@@ -168,13 +170,14 @@ static int put_target(struct store *store, const struct minio_hook *hook,
     rng_bytes(random, sizeof random);
     rc = secret_store(store, META_SECRET_OF_TARGET, hook->name,
                       text_hex(random, sizeof random, drawn), &stored, err);
-    if (rc == 0) {
-        rc = PROPOSE(store->meta, err, EVENT_TARGET,
-                     .name = bytes_of(hook->name), .url = bytes_of(url),
-                     .secret = bytes_of(stored.text), .room = hook->room,
-                     .time_ms = store_date_ms(store));
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    COMMAND(&command, EVENT_TARGET, .name = bytes_of(hook->name),
+            .url = bytes_of(url), .secret = bytes_of(stored.text),
+            .room = hook->room, .time_ms = store_date_ms(store));
+    revision_add(&command, meta_format(store->meta), read);
+    return propose_and_free(store->meta, &command, err);
 }
 
 /* @old is the stored target of that name, or NULL. */
@@ -192,7 +195,7 @@ static int store_hook(struct store *store, const struct minio_hook *hook,
     }
     url = mem_printf("%s" MINIO_HOOKS_MARK, hook->url);
     if (old == NULL || strcmp(old->url, url) != 0 || old->room != hook->room) {
-        rc = put_target(store, hook, url, err);
+        rc = put_target(store, hook, url, meta_event_target_revision(old), err);
     }
     /* In MinIO, whoever may set a bucket's rules may use every target. */
     if (rc == 0 && (old == NULL || old->users == NULL)) {
@@ -227,7 +230,8 @@ void minio_hooks_store(struct store *store)
 
     for (size_t i = 0; i < minio->hook_count; i++) {
         struct err err = {{0}};
-        if (store_one(store, &minio->hooks[i], &err) != 0) {
+        if (REVISION_RETRY(&err, store_one(store, &minio->hooks[i], &err)) !=
+            0) {
             log_errf(LOG_ERROR, UNUSABLE, PREFIX "* of the target %s: %s",
                      minio->hooks[i].name, err.text);
         }
@@ -303,10 +307,7 @@ static void put_metadata(struct json_writer *w, struct store *store,
                          &(struct err){{0}}) == 0 &&
         !o.is_marker && strlen(o.etag) == e->etag.len &&
         memcmp(o.etag, e->etag.p, e->etag.len) == 0) {
-        char *type;
-
-        meta_object_hide_erased(&o);
-        type = s3_attrs_get(o.attrs, o.attrs_len, "content-type");
+        char *type = s3_attrs_get(o.attrs, o.attrs_len, "content-type");
         json_write_text(w, "contentType", type != NULL ? type : NO_TYPE);
         json_write_object(w, "userMetadata");
         s3_attrs_each(o.attrs, o.attrs_len, put_attribute, w);

@@ -15,7 +15,7 @@ static int read_tags(struct store *store, const char *bucket,
                      struct err *err)
 {
     struct meta_object o = {0};
-    int rc = meta_listed_get(store->meta, bucket, e, false, &o, err);
+    int rc = meta_listed_get_whole(store->meta, bucket, e, false, &o, err);
 
     if (rc == 0 && o.tags_len > 0) {
         s3_tags_stored(o.tags, o.tags_len, out, NULL);

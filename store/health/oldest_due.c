@@ -256,6 +256,7 @@ static int see_unscanned(struct bucket_survey *b, struct err *err)
     int rc = walk_place_get(&site, &place, err);
 
     q.after = place.key;
+    q.whole = true;
     if (rc == 0) {
         rc = meta_list_versions(site.part, &q, &list, err);
     }

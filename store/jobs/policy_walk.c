@@ -78,7 +78,7 @@ int policy_read_lock(struct store *store, const char *bucket,
                      struct err *err)
 {
     struct meta_object o = {.attrs = NULL};
-    int rc = meta_listed_get(store->meta, bucket, e, false, &o, err);
+    int rc = meta_listed_get_whole(store->meta, bucket, e, false, &o, err);
 
     if (rc == 0) {
         v->own = o.own_lock;
@@ -113,7 +113,7 @@ static int look_where(const struct policy_walk *w,
                       struct err *err)
 {
     struct meta_object o = {.attrs = NULL};
-    int rc = meta_listed_get(w->store->meta, w->bucket, e, true, &o, err);
+    int rc = meta_listed_get_whole(w->store->meta, w->bucket, e, true, &o, err);
 
     if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION) {
         return 0;
@@ -207,6 +207,7 @@ static int walk_all(const struct policy_walk *w, struct policy_place *at,
     struct meta_list_query q = {.bucket = w->bucket,
                                 .prefix = w->prefix,
                                 .exact = w->exact,
+                                .whole = true,
                                 .delimiter = "",
                                 .after = at->key != NULL ? at->key : "",
                                 .after_version = at->version,

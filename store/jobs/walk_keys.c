@@ -107,6 +107,7 @@ int walk_versions(struct walk_step *step, walk_visit *visit, void *arg,
         .visit = visit,
         .arg = arg};
 
+    r.cursor.query.whole = true;
     return read_step(&r, err);
 }
 

@@ -227,9 +227,9 @@ static int replace(struct copy *c, struct subject *v, uint32_t part,
     uint64_t names = 0;
     int rc = meta_body_names(m, v->body, &names, err);
 
-    rc = rc != 0
-             ? rc
-             : meta_version_get(m, v->bucket, v->key, v->which, false, &o, err);
+    rc = rc != 0 ? rc
+                 : meta_version_get_whole(m, v->bucket, v->key, v->which, false,
+                                          &o, err);
     if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION ||
         (rc == 0 && o.body != v->body)) {
         v->replaced = true;
@@ -373,7 +373,7 @@ int recode_version(struct recoder *r, const char *bucket,
     struct meta_object o = {0};
     struct subject v = {.bucket = bucket, .key = e->name, .which = e->version};
     struct class_marks marks;
-    int rc = meta_listed_get(m, bucket, e, true, &o, err);
+    int rc = meta_listed_get_whole(m, bucket, e, true, &o, err);
 
     if (rc != 0) {
         return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;

@@ -66,7 +66,8 @@ static int check(struct lost *l, const struct meta_list_entry *e, bool *silent,
                  struct err *err)
 {
     struct meta_object o = {0};
-    int rc = meta_listed_get(l->r->store->meta, l->bucket, e, true, &o, err);
+    int rc =
+        meta_listed_get_whole(l->r->store->meta, l->bucket, e, true, &o, err);
     bool shares =
         command_is_slice(&(struct command_bytes){o.manifest, o.manifest_len});
 

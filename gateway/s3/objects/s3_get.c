@@ -492,9 +492,6 @@ bool s3_get_open(struct request *r, int status)
         !s3_version_get(r, which, !is_head(r), &g->object)) {
         return false;
     }
-    /* A HEAD must still show the locks, which somebody may have to lift. */
-    CHECK(!g->object.is_erased || is_head(r));
-    meta_object_hide_erased(&g->object);
     if (!(s3_sse_is_replica(r) && !is_head(r)
               ? open_sealed(r, &g->object)
               : s3_sse_open(r, &g->object, &g->sealed, g->key))) {

@@ -54,7 +54,9 @@ int kept_names_check(struct store *store, const char *bucket, const char *key,
     }
     rc = meta_object_get(store->meta, bucket, key, true, &o, err);
     if (rc != 0) {
-        return rc == ERR_NO_KEY ? 0 : rc;
+        *out =
+            rc == ERR_NOT_FOUND ? KEPT_NAME_TAKEN : KEPT_NAME_FREE; /* erased */
+        return rc == ERR_NO_KEY || rc == ERR_NOT_FOUND ? 0 : rc;
     }
     if (differs(&o, attrs, attrs_len, RECORDED) ||
         differs(&o, attrs, attrs_len, DEVICE_TIME)) {

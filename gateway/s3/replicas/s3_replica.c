@@ -523,7 +523,8 @@ static int name_twin(struct request *r, struct command_replica *name,
     if (name->name == 0) {
         return 0;
     }
-    rc = meta_version_get(m, r->bucket, r->key, name->name, false, &o, err);
+    rc = meta_version_get_whole(m, r->bucket, r->key, name->name, false, &o,
+                                err);
     if (rc == 0 && name->site != name->here && is_twin(r, name, &o)) {
         rc = meta_replica_known(m, r->bucket, r->key, name, &known, err);
     }

@@ -76,7 +76,8 @@ static int add_key(struct reader *r, struct err *err)
     struct meta_list_query q = {.bucket = r->bucket,
                                 .prefix = place->key,
                                 .delimiter = "",
-                                .exact = true};
+                                .exact = true,
+                                .whole = true};
     struct meta_list page;
     bool later = false;
     int rc;

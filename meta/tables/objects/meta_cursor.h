@@ -86,6 +86,9 @@ int meta_cursor_close(struct meta_cursor *c, int rc, struct err *err)
 int meta_listed_get(struct meta *m, const char *bucket,
                     const struct meta_list_entry *e, bool with_content,
                     struct meta_object *out, struct err *err);
+int meta_listed_get_whole(struct meta *m, const char *bucket,
+                          const struct meta_list_entry *e, bool with_content,
+                          struct meta_object *out, struct err *err);
 
 /* Calls @fn for each bucket. If @fn returns an error, the function stops and
  * returns that error. ERR_NO_BUCKET is ignored, because a bucket may be deleted

@@ -123,17 +123,6 @@ static bool walk_next(struct walk *w, struct err *err)
            memcmp(w->key, w->q->prefix, w->prefix_len) == 0;
 }
 
-static int object_entry(struct walk *w, struct meta_list_entry *e, struct err *)
-{
-    sqlite3_stmt *s = w->rows.row;
-
-    e->size_bytes = column_u64(s, 1);
-    e->modified_ms = column_u64(s, 2);
-    column_text(s, 3, e->etag, META_ETAG_MAX);
-    e->attrs = meta_column_bytes(s, 4, &e->attrs_len);
-    return 0;
-}
-
 int meta_list_hide_erased(struct meta_db *db, uint64_t version,
                           struct meta_list_entry *e, struct err *err)
 {
@@ -144,18 +133,24 @@ int meta_list_hide_erased(struct meta_db *db, uint64_t version,
         free(e->attrs);
         free(e->tags);
         e->attrs = e->tags = NULL;
-        e->attrs_len = e->tags_len = 0;
+        e->size_bytes = e->attrs_len = e->tags_len = 0;
+        memset(e->etag, 0, sizeof e->etag);
     }
     return rc;
 }
 
-static int tagged_entry(struct walk *w, struct meta_list_entry *e,
+static int object_entry(struct walk *w, struct meta_list_entry *e,
                         struct err *err)
 {
     sqlite3_stmt *s = w->rows.row;
 
-    object_entry(w, e, err);
-    e->tags = meta_column_bytes(s, 7, &e->tags_len);
+    e->size_bytes = column_u64(s, 1);
+    e->modified_ms = column_u64(s, 2);
+    column_text(s, 3, e->etag, META_ETAG_MAX);
+    e->attrs = meta_column_bytes(s, 4, &e->attrs_len);
+    if (w->q->with_tags) {
+        e->tags = meta_column_bytes(s, 7, &e->tags_len);
+    }
     return meta_list_hide_erased(
         w->db,
         version_name_in_row(column_u64(s, 6), column_u64(s, 5),
@@ -226,9 +221,7 @@ int meta_list_objects_on(struct meta_db *db, const struct meta_list_query *q,
     struct walk w;
     int rc = walk_open(&w, db, q, meta_versions_from, err);
 
-    return rc == 0 ? collect(&w, q->with_tags ? tagged_entry : object_entry,
-                             out, err)
-                   : rc;
+    return rc == 0 ? collect(&w, object_entry, out, err) : rc;
 }
 
 static struct query uploads_from(struct meta_db *db, struct err *err,

@@ -283,8 +283,7 @@ static int take(struct walk *w, struct rows *t, struct meta_list_entry *e,
         w->seen_len = t->key_len;
     }
     t->have = false;
-    return w->q->with_tags ? meta_list_hide_erased(w->db, e->version, e, err)
-                           : 0;
+    return w->q->whole ? 0 : meta_list_hide_erased(w->db, e->version, e, err);
 }
 
 static int collect(struct walk *w, struct meta_list *list, struct err *err)

@@ -107,8 +107,8 @@ static int commit_run(struct away_fetch *f, const struct meta_part *run,
     struct meta_proposal answer = {.body = 0};
     struct meta_object now = {0};
     char *check;
-    int rc = meta_version_get(f->store->meta, f->bucket, f->key, place.version,
-                              false, &now, err);
+    int rc = meta_version_get_whole(f->store->meta, f->bucket, f->key,
+                                    place.version, false, &now, err);
 
     if (rc != 0) {
         return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? ERR_PRECONDITION : rc;

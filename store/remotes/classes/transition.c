@@ -172,8 +172,8 @@ static int carry_out(const struct task *k, struct err *err)
                                     .object = &o,
                                     .plan = &k->plan,
                                     .pace = &pace};
-    int rc = meta_version_get(move.store->meta, k->bucket, k->key, k->version,
-                              true, &o, err);
+    int rc = meta_version_get_whole(move.store->meta, k->bucket, k->key,
+                                    k->version, true, &o, err);
 
     if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION || rc == ERR_NO_BUCKET ||
         (rc == 0 && !is_as_planned(k, &o))) {

@@ -241,7 +241,6 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
 
     /* The first page is read before *@after is replaced. */
     l.here.query.after = *after != NULL ? *after : "";
-    l.here.query.with_tags = true; /* to learn which versions are erased */
     l.here.before_page = go_on;
     l.here.arg = &l;
     while ((rc = next_key(&l, &key, err)) == 0 && key != NULL) {

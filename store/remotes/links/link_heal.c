@@ -258,8 +258,8 @@ static int heal_run(struct link_heal *h, struct healing *g, struct err *err)
 int link_heal(struct link_heal *h, struct err *err)
 {
     struct meta_object o = {0};
-    int rc =
-        meta_listed_get(h->store->meta, h->bucket, h->entry, true, &o, err);
+    int rc = meta_listed_get_whole(h->store->meta, h->bucket, h->entry, true,
+                                   &o, err);
 
     for (uint32_t i = 0; rc == 0 && i < run_count(&o); i++) {
         struct meta_part run = {0};

@@ -176,8 +176,8 @@ static int fetch(struct bytes *b, const char *bucket, const char *key,
     if (!add_claim(b, &claim)) {
         return 0;
     }
-    rc = meta_version_get(b->job.store->meta, bucket, key, version, true, &o,
-                          err);
+    rc = meta_version_get_whole(b->job.store->meta, bucket, key, version, true,
+                                &o, err);
     if (rc == 0) {
         struct away_fetch f = {b->job.store, bucket, key, &o, o.body, &pace};
         claim.body = o.body;

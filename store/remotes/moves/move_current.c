@@ -243,8 +243,8 @@ int move_check_current(const struct move_key *k, struct move_tally *t,
     struct meta_object o = {0};
     int rc;
 
-    rc = meta_version_get(p->store->meta, p->bucket, k->name,
-                          META_VERSION_CURRENT, reads, &o, err);
+    rc = meta_version_get_whole(p->store->meta, p->bucket, k->name,
+                                META_VERSION_CURRENT, reads, &o, err);
     if (rc != 0) { /* the visit has counted why nothing is here */
         return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
     }

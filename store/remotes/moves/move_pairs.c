@@ -24,7 +24,7 @@ static int read_here(const struct move_page *p, const char *name,
     struct meta_cursor c =
         meta_cursor_versions(p->store->meta, p->bucket, name);
 
-    c.query.exact = true;
+    c.query.exact = c.query.whole = true;
     c.query.max = PAGE_FIRST;
     while (meta_cursor_move_to(&c, all)) {
     }
@@ -319,8 +319,9 @@ void move_key_free(struct move_key *k)
 int move_key_read(const struct move_key *k, const struct meta_list_entry *e,
                   bool with_content, struct meta_object *out, struct err *err)
 {
-    int rc = meta_version_get(k->page->store->meta, k->page->bucket, k->name,
-                              e->version, with_content, out, err);
+    int rc =
+        meta_version_get_whole(k->page->store->meta, k->page->bucket, k->name,
+                               e->version, with_content, out, err);
 
     if (rc == 0 && out->modified_ms != e->modified_ms) {
         meta_object_free(out); /* a null version that has been replaced */

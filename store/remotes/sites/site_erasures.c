@@ -394,8 +394,6 @@ static int walk_bucket(struct taking *t, struct err *err)
     const struct meta_list_entry *e;
     int rc = 0;
 
-    c.query.with_tags =
-        true; /* or an erased version's metadata would be sent */
     while (rc == 0 && (e = meta_cursor_next(&c)) != NULL) {
         if (t->unasked == PAGE_VERSIONS || t->page.len >= PAGE_BYTES) {
             rc = end_page(t, e->name, err);

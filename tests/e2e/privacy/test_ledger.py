@@ -307,9 +307,14 @@ def refusals(end, version):
     source = {"x-amz-copy-source": f"/{bucket}/{key}?versionId={version['VersionId']}"}
     replies = [raw.request("GET", bucket, key), raw.request("GET", bucket, key, query=named),
                raw.request("GET", bucket, key, query={"tagging": "", **named}),
+               raw.request("PUT", bucket, key, query={"acl": "", **named}, headers={"x-amz-acl": "private"}),
                raw.request("PUT", bucket, "copy", headers=source)]
     assert all(b"was erased" in reply.body for reply in replies if reply.status == 403)
-    assert end.s3.head_object(**version)["Metadata"] == {}
+    head = end.s3.head_object(**version)
+    assert (head["Metadata"], head["ContentLength"], head["ETag"]) == ({}, 0, '""')
+    for listed in (end.s3.list_objects_v2(Bucket=bucket, Prefix=key)["Contents"],
+                   end.s3.list_object_versions(Bucket=bucket, Prefix=key)["Versions"]):
+        assert [(entry["Size"], entry["ETag"]) for entry in listed] == [(0, '""')]
     return {reply.status for reply in replies}
 
 
