@@ -367,12 +367,13 @@ static bool is_still_selected(const struct copy *c, struct copy_pair *i)
 }
 
 /* Removes the source of a download, or of a copy between buckets. */
-static int remove_object(const struct copy *c, const struct copy_pair *i,
+static int remove_object(const struct copy *c, struct copy_pair *i,
                          const char *shown, struct err *err)
 {
     struct s3_object seen = {
         .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
-    int rc = c->direction == COPY_DOWN ? check_arrived(i, err) : 0;
+    int rc = c->direction == COPY_DOWN ? check_arrived(i, err)
+                                       : copy_check_distinct(c, i, err);
 
     if (rc == 0) {
         rc = match_again(c, i, NULL, err);
@@ -409,8 +410,8 @@ static int fail_pair(const struct copy *c, const struct copy_pair *i, int rc)
     return rc;
 }
 
-static int remove_source(const struct copy *c, const struct copy_pair *i,
-                         char *from, char *to, bool *held, struct err *err)
+static int remove_source(const struct copy *c, struct copy_pair *i, char *from,
+                         char *to, bool *held, struct err *err)
 {
     const struct move_held file = {.path = from,
                                    .target = to,
@@ -557,7 +558,8 @@ void copy_refuse(const struct copy *c, const char *key, const char *why)
  * small ones. */
 static bool is_large(const struct copy *c, const struct copy_pair *i)
 {
-    return (c->direction == COPY_UP || copy_between_stores(c)) &&
+    return (c->direction == COPY_UP || copy_between_stores(c) ||
+            c->naming == NAMING_OPAQUE) &&
            i->size >= c->o->multipart_min;
 }
 
@@ -729,6 +731,7 @@ int copy_init(struct copy *c, struct err *err)
     if (c->direction == COPY_ACROSS) {
         target_read_default(c->target);
         c->asks_encryption = target_needs_asking(c->target);
+        c->naming = copy_find_naming(c);
     }
     return c->outcome->dry_run ? rc : 0; /* a real copy will tell */
 }

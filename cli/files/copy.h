@@ -2,10 +2,11 @@
  *
  * One by one, or all that is below a folder or prefix: then several at a time,
  * and what cannot be copied is told by its name and reason while the rest goes
- * on. Objects go from store to store by CopyObject when it is one store, and
- * else through memory (transfer.h). A move removes each source by the rules of
- * copy_rule.h, if the source is unchanged. A download replaces only a file
- * of exactly its name, and counts for a move only under that name.
+ * on. Objects are copied by CopyObject within one store, and through memory
+ * (transfer.h) between two, or if the target may be the source. A move removes
+ * each source by the rules of copy_rule.h, if the source is unchanged. A
+ * download replaces only a file of exactly its name, and counts for a move only
+ * under that name.
  *
  * Threads: a recursive copy runs threads of its own and blocks its caller.
  */
@@ -62,6 +63,14 @@ struct copy_options {
 
 enum copy_direction { COPY_UP, COPY_DOWN, COPY_ACROSS };
 
+/* Whether a source and its target can be two names of one object. */
+enum copy_naming : uint8_t {
+    NAMING_UNIQUE,  /* one side is a file, or a store that keeps its keys */
+    NAMING_VISIBLE, /* the stores' answers can show that they are not */
+    /* Both are at rclone, which may follow links, and answers from a cache. */
+    NAMING_OPAQUE,
+};
+
 /* What the request for a copy of an object has asked the target to keep. */
 struct copy_sent {
     bool encryption, tags;
@@ -81,6 +90,7 @@ struct copy_pair {
     uint64_t time_ms; /* as listed, until copy_note_headers */
     bool is_pinned;   /* --where has selected it, so it must still have @etag */
     bool has_rival;   /* as in struct move_evidence */
+    bool may_be_source;     /* @to is not proved to be another object */
     enum spelling spelling; /* of @to */
     struct copy_sent sent;
     char *copy_etag;  /* of the object that an upload has made, or NULL */
@@ -103,10 +113,11 @@ struct copy {
     struct copy_place from, to; /* if it is objects that are there */
     struct progress *progress;
     enum copy_direction direction;
+    enum copy_naming naming;
     struct outcome *outcome;
     struct target *target; /* examined unless a plain cp uploads or downloads */
-    bool link_unknown;   /* the source's replication rules could not be read */
-    bool link_elsewhere; /* they send delete markers to a third bucket */
+    bool link_unknown;    /* the source's replication rules could not be read */
+    bool link_elsewhere;  /* they send delete markers to a third bucket */
     bool asks_encryption; /* the target does not keep it by itself */
     /* An optional step after each copy. */
     void (*copied)(void *arg, const struct copy_pair *i);
@@ -163,10 +174,14 @@ int copy_across(struct copy *c, struct copy_pair *i, unsigned parallel,
 int copy_foresee_encryption(struct copy *c, const struct copy_pair *i,
                             struct err *err);
 
-/* Returns ERR_DENIED if a store might write the copy over its own source, or
- * the copy of a move over the object of another key. */
-int copy_check_names(struct copy *c, const struct copy_pair *i,
-                     struct err *err);
+/* Asks the stores, once the target is examined. */
+enum copy_naming copy_find_naming(const struct copy *c);
+/* Before a copy: sets @i->may_be_source. Returns ERR_DENIED if a store might
+ * write the copy of a move over the object of another key. */
+int copy_check_names(struct copy *c, struct copy_pair *i, struct err *err);
+/* After the copy: fails unless it is proved to be another object. */
+[[nodiscard]] int copy_check_distinct(const struct copy *c, struct copy_pair *i,
+                                      struct err *err);
 
 /* After a copy to a store: fails if the source of a move must stay. Otherwise
  * it only warns of what the target has dropped. */

@@ -122,7 +122,10 @@ static bool read_copy(const struct copy *c, unsigned aspects, struct side *s)
             0) {
         s->seen.known |= COPY_ENCRYPTION;
     }
-    if ((aspects & COPY_TAGS) != 0) {
+    /* rclone has no tags, and would send the whole object in their place. */
+    if (s3_head_echoes_upload(&s->head.response)) {
+        s->seen.known |= COPY_TAGS;
+    } else if ((aspects & COPY_TAGS) != 0) {
         read_tags(s);
     }
     return rc != ERR_NO_KEY;

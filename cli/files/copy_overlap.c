@@ -1,17 +1,20 @@
 /* Refuses a move or a sync whose source and target are the same objects, or
- * replicas of each other, and a copy that would land in a source, even under
- * another spelling. */
+ * replicas of each other, and a copy that would land in a source. It also
+ * looks for proof that a copy and its source are two objects. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "cli/files/copy.h"
 #include "cli/files/copy_rule.h"
 #include "cli/frame/stores.h"
 #include "cli/transfer/filter.h"
 #include "cli/transfer/replication.h"
+#include "client/s3_head.h"
 
 #define REPLICATION_STATUS "x-amz-replication-status"
 
@@ -258,112 +261,152 @@ int copy_check_pending(const struct copy *c, const struct copy_pair *i,
                    : 0;
 }
 
-/* ---- keys that a store takes for one ---- */
+/* ---- two names of one object ---- */
 
-/* All markers of folders look alike, and a listing cannot tell them apart. */
-static bool may_be_twin(const struct copy *c, const struct copy_pair *i)
+/* A trial that fails is no evidence of another kind of store. */
+static bool may_be_rclone(const struct copy_place *place)
 {
-    const struct s3_object copy = {.key = i->to, .size = i->size};
+    bool is = false;
 
-    return c->direction == COPY_ACROSS && !objects_is_mark(&copy) &&
-           strcmp(c->from.bucket, c->to.bucket) == 0 &&
-           strcmp(i->from, i->to) != 0;
+    return s3_trial_rclone(place->store->client, place->bucket, &is,
+                           &(struct err){}) != 0 ||
+           is;
 }
 
-/* A move needs a name of its own for every copy. Other copies may replace what
- * they like, except their source: rclone destroys an object that it copies onto
- * itself. MinIO keeps it, and hides names that are in ordinary use. */
-static bool needs_names(const struct copy *c, const struct copy_pair *i)
+enum copy_naming copy_find_naming(const struct copy *c)
 {
-    if (c->direction == COPY_DOWN || !c->o->clobber ||
-        target_keeps_keys(c->target)) {
-        return false;
+    struct s3_peer source = {};
+
+    CHECK(c->direction == COPY_ACROSS && c->target->greeted);
+    if (target_keeps_keys(c->target)) {
+        return NAMING_UNIQUE;
     }
-    if (c->o->move) {
-        return true;
+    if (copy_between_stores(c)) {
+        (void)s3_client_greet(c->from.store->client, c->from.bucket, &source,
+                              &(struct err){});
     }
-    return c->target->kind != REMOTE_MINIO && copy_within_bucket(c) &&
-           may_be_twin(c, i) && copy_rule_keys_alike(i->from, i->to);
+    if (source.offer == REMOTE_GODWIT || source.is_device) {
+        return NAMING_UNIQUE;
+    }
+    return c->target->kind == REMOTE_PLAIN && may_be_rclone(&c->to) &&
+                   (!copy_between_stores(c) || may_be_rclone(&c->from))
+               ? NAMING_OPAQUE
+               : NAMING_VISIBLE;
 }
 
-/* Compares the source with what the target's name leads to. It reads the source
- * anew, because a listing may have an older ETag, or none. */
-static int read_twin(const struct copy *c, const struct copy_pair *i,
-                     const struct s3_info *there, struct copy_names *out,
-                     struct err *err)
+/* *@out points into *@info, which the caller frees. The copy itself tells best
+ * what is wrong with a key or a right, so a refusal is no error here. */
+static int look(const struct copy_place *place, const char *key,
+                struct s3_info *info, struct copy_answer *out, struct err *err)
 {
-    const struct objects b = copy_objects(c, &c->from);
-    struct s3_info here;
-    int rc;
+    int rc = s3_client_head_object(place->store->client, place->bucket, key,
+                                   info, err);
 
-    if (!may_be_twin(c, i)) {
-        return 0;
-    }
-    rc = s3_client_head_object(b.client, b.bucket, i->from, &here, err);
-    if (rc != 0) {
-        return s3_trial_is_refusal(rc) ? 0 : rc;
-    }
-    out->is_twin =
-        here.size == there->size && strcmp(here.etag, there->etag) == 0;
-    out->has_same_time = here.time_ms == there->time_ms;
-    s3_info_free(&here);
-    return out->is_twin
-               ? key_spelling(&b, NULL, i->from, there->size, &out->source, err)
-               : 0;
-}
-
-static int read_names(struct copy *c, const struct copy_pair *i,
-                      struct copy_names *out, struct err *err)
-{
-    const struct objects b = copy_objects(c, &c->to);
-    struct s3_info there;
-    int rc = s3_client_head_object(b.client, b.bucket, i->to, &there, err);
-
-    /* The copy itself tells best what is wrong with a key or a right. */
     if (s3_trial_is_refusal(rc)) {
-        out->target = rc == ERR_NO_KEY ? SPELLING_ABSENT : SPELLING_ANY;
+        out->presence = rc == ERR_NO_KEY ? PRESENCE_ABSENT : PRESENCE_DENIED;
         return 0;
     }
     if (rc != 0) {
-        return rc;
+        return err_wrap(err, rc, "s3://%s/%s", place->bucket, key);
     }
-    rc = read_twin(c, i, &there, out, err);
-    if (rc == 0 && (out->is_twin || !out->keeps_source)) {
-        rc = key_spelling(&b, &c->listed, i->to, there.size, &out->target, err);
+    *out = (struct copy_answer){PRESENCE_PRESENT, info->size, info->time_ms,
+                                info->etag,
+                                s3_head_echoes_upload(&info->response)};
+    return 0;
+}
+
+/* It reads the source anew, because a listing may have an older ETag. */
+static int seek_proof(const struct copy *c, struct copy_pair *i,
+                      struct copy_answer target, uint64_t written_ms,
+                      struct err *err)
+{
+    [[gnu::cleanup(s3_info_free)]] struct s3_info info = {};
+    struct copy_answer source = {.presence = PRESENCE_UNASKED};
+    int rc = 0;
+
+    if (!i->may_be_source || c->naming == NAMING_OPAQUE) {
+        return 0;
     }
-    s3_info_free(&there);
+    if (target.presence != PRESENCE_ABSENT) {
+        rc = look(&c->from, i->from, &info, &source, err);
+    }
+    i->may_be_source = !copy_rule_proves_apart(source, target, written_ms);
     return rc;
 }
 
-int copy_check_names(struct copy *c, const struct copy_pair *i, struct err *err)
+/* A folder's marker has no bytes to lose. A copy that keeps its source is in
+ * danger only where the store may write it in place, which MinIO does not. */
+static bool needs_proof(const struct copy *c, const struct copy_pair *i)
 {
-    struct copy_names names = {.keeps_source = !c->o->move};
-    int rc;
+    const struct s3_object copy = {.key = i->to, .size = i->size};
 
-    if (!needs_names(c, i)) {
-        return 0;
+    if (c->naming == NAMING_UNIQUE || objects_is_mark(&copy)) {
+        return false;
     }
-    rc = read_names(c, i, &names, err);
+    if (c->o->move || c->naming == NAMING_OPAQUE) {
+        return true;
+    }
+    return !copy_between_stores(c) && c->target->kind != REMOTE_MINIO &&
+           !(copy_within_bucket(c) && strcmp(i->from, i->to) == 0);
+}
+
+static int refuse_taken_name(struct copy *c, const struct copy_pair *i,
+                             uint64_t size, struct err *err)
+{
+    const struct objects b = copy_objects(c, &c->to);
+    enum spelling spelling;
+    int rc = key_spelling(&b, &c->listed, i->to, size, &spelling, err);
+
     if (rc != 0) {
         return err_wrap(err, rc, "s3://%s/%s", c->to.bucket, i->to);
     }
-    switch (copy_rule_start(names)) {
-        case START_ONTO_ITSELF:
-            return err_set(
-                err, ERR_DENIED,
-                "s3://%s/%s: not %s: the store may take it for the "
-                "same object as %s, because %s list both names",
-                c->from.bucket, i->from, c->o->move ? "moved" : "copied", i->to,
-                names.source == SPELLING_OTHER || names.target == SPELLING_OTHER
-                    ? "it does not"
-                    : "you may not");
-        case START_NAME_TAKEN:
-            return err_set(err, ERR_DENIED,
-                           "%s: not moved: s3://%s does not list %s, but "
-                           "serves an object by that name, which may be "
-                           "another key's; choose another name",
-                           i->from, c->to.bucket, i->to);
-        default:
-            return 0;
+    return spelling != SPELLING_OTHER
+               ? 0
+               : err_set(err, ERR_DENIED,
+                         "%s: not moved: s3://%s does not list %s, but serves "
+                         "an object by that name, which may be another key's; "
+                         "choose another name",
+                         i->from, c->to.bucket, i->to);
+}
+
+int copy_check_names(struct copy *c, struct copy_pair *i, struct err *err)
+{
+    [[gnu::cleanup(s3_info_free)]] struct s3_info info = {};
+    struct copy_answer target = {};
+    const bool needs_own_name = c->o->move && c->o->clobber &&
+                                c->direction != COPY_DOWN &&
+                                !target_keeps_keys(c->target);
+
+    i->may_be_source = needs_proof(c, i);
+    if (!needs_own_name && !i->may_be_source) {
+        return 0;
     }
+    int rc = look(&c->to, i->to, &info, &target, err);
+    if (rc == 0 && needs_own_name && target.presence == PRESENCE_PRESENT) {
+        rc = refuse_taken_name(c, i, target.size, err);
+    }
+    return rc == 0 ? seek_proof(c, i, target, 0, err) : rc;
+}
+
+int copy_check_distinct(const struct copy *c, struct copy_pair *i,
+                        struct err *err)
+{
+    [[gnu::cleanup(s3_info_free)]] struct s3_info info = {};
+    struct copy_answer target = {};
+
+    if (!i->may_be_source) {
+        return 0;
+    }
+    int rc = look(&c->to, i->to, &info, &target, err);
+    if (rc == 0) {
+        rc =
+            seek_proof(c, i, target, larger_u64(c->target->greeted_ms, 1), err);
+    }
+    if (rc != 0 || !i->may_be_source) {
+        return rc;
+    }
+    return err_set(err, ERR_PRECONDITION,
+                   "nothing proves that s3://%s/%s is another object; if you "
+                   "know that it is, remove the source with godwit rm",
+                   c->to.bucket, i->to);
 }

@@ -1,6 +1,5 @@
 #include "cli/files/copy_rule.h"
 
-#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -24,50 +23,23 @@ enum marker_step copy_rule_marker(enum marker_target target, enum presence key)
     return key == PRESENCE_DENIED ? MARKER_COPY_IF_ABSENT : MARKER_COPY;
 }
 
-/* Passes over all but ASCII letters and digits. A letter with a combining
- * accent (from U+0300) counts as the composed one, which is not ASCII. */
-static const unsigned char *next_plain(const unsigned char *at)
+bool copy_rule_proves_apart(struct copy_answer source,
+                            struct copy_answer target, uint64_t written_ms)
 {
-    while (*at != '\0' &&
-           (*at >= 0x80 || !isalnum(*at) || at[1] == 0xcc || at[1] == 0xcd)) {
-        at++;
+    CHECK(target.presence != PRESENCE_UNASKED);
+    if (target.presence == PRESENCE_ABSENT) {
+        return written_ms == 0;
     }
-    return at;
-}
-
-bool copy_rule_keys_alike(const char *a, const char *b)
-{
-    const unsigned char *x = next_plain((const unsigned char *)a);
-    const unsigned char *y = next_plain((const unsigned char *)b);
-
-    if (strstr(a, "..") != NULL || strstr(b, "..") != NULL) {
-        return true;
-    }
-    while (*x != '\0' && tolower(*x) == tolower(*y)) {
-        x = next_plain(x + 1);
-        y = next_plain(y + 1);
-    }
-    return *x == '\0' && *y == '\0';
-}
-
-/* rclone can give each spelling of one object another time. So the times decide
- * only for a user who may not list, and who may be repeating a move. */
-static bool may_be_one_object(struct copy_names n)
-{
-    if (!n.is_twin || (n.target == SPELLING_OWN && n.source == SPELLING_OWN)) {
+    if (source.presence != PRESENCE_PRESENT || source.is_echo ||
+        target.is_echo) {
         return false;
     }
-    return n.target == SPELLING_OTHER || n.source == SPELLING_OTHER ||
-           (n.has_same_time && !n.keeps_source);
-}
-
-enum copy_start copy_rule_start(struct copy_names n)
-{
-    if (may_be_one_object(n)) {
-        return START_ONTO_ITSELF;
+    /* The write would have given one object a later time. */
+    if (target.presence == PRESENCE_DENIED) {
+        return source.time_ms != 0 && source.time_ms / 1000 < written_ms / 1000;
     }
-    return n.target == SPELLING_OTHER && !n.keeps_source ? START_NAME_TAKEN
-                                                         : START_WRITE;
+    return source.size != target.size || source.time_ms != target.time_ms ||
+           strcmp(source.etag, target.etag) != 0;
 }
 
 /* What the user may not read does not keep the source, because a target that

@@ -3,11 +3,12 @@
  * A store may take two keys for one, as a disk may take two names for one file.
  * No list covers all such pairs, so a move relies only on what it sees:
  *
- * 1. Before a copy, it looks whether the name leads to another key's object, or
- *    to the source itself. That protects what was moved earlier.
+ * 1. Before a copy, it looks whether the name leads to another key's object.
+ *    That protects what was moved earlier.
  * 2. It writes a batch of copies, which may replace each other.
  * 3. It then looks for each copy in the listing, under exactly its name.
- * 4. It compares each copy with its source, and only then removes the source.
+ * 4. It compares each copy with its source.
+ * 5. It removes the source only with proof that the copy is another object.
  *
  * docs/reference/SYNC.md states the rules for users.
  *
@@ -35,28 +36,20 @@ enum marker_step {
 /* @key matters only for an object. */
 enum marker_step copy_rule_marker(enum marker_target target, enum presence key);
 
-/* ---- before a copy ---- */
+/* ---- two names, which may lead to one object ---- */
 
-/* Returns true if the keys differ only in what stores are known to disregard:
- * case, punctuation, dot segments or Unicode forms. It errs towards true. */
-bool copy_rule_keys_alike(const char *a, const char *b);
-
-/* SPELLING_ANY means that the user may not look. */
-struct copy_names {
-    enum spelling target;
-    /* The target's name leads to an object with the size and the ETag of the
-     * source, in a bucket of the same name. */
-    bool is_twin;
-    /* These matter only for a twin. */
-    enum spelling source;
-    bool has_same_time;
-
-    bool keeps_source; /* it is no move */
+/* What a store has answered to a HEAD. */
+struct copy_answer {
+    enum presence presence;
+    uint64_t size, time_ms; /* the time is 0 if the answer has none */
+    const char *etag;
+    bool is_echo; /* it repeats an upload, and so describes only the name */
 };
 
-enum copy_start { START_WRITE, START_NAME_TAKEN, START_ONTO_ITSELF };
-
-enum copy_start copy_rule_start(struct copy_names n);
+/* Returns true if the answers cannot be about one object. @written_ms is 0, or
+ * a time of the target's clock after which the target has been written. */
+bool copy_rule_proves_apart(struct copy_answer source,
+                            struct copy_answer target, uint64_t written_ms);
 
 /* ---- after all copies of its batch ---- */
 

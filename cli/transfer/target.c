@@ -22,6 +22,7 @@ int target_examine(struct target *t, struct err *err)
         t->missing =
             s3_client_greet(t->client, t->bucket, &peer, NULL) == ERR_NO_BUCKET;
         t->kind = peer.offer;
+        t->greeted_ms = peer.time_ms;
         t->is_device = peer.is_device;
         t->greeted = true;
     }

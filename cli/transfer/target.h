@@ -35,6 +35,7 @@ struct target {
     /* What the functions below have found out. It starts as zeroes. */
     bool greeted, missing, is_device;
     enum remote_kind kind;
+    uint64_t greeted_ms; /* by the store's clock, or 0 */
     enum target_default encryption;
     /* The results of trials (client/s3_trial.h), which a mutex guards. */
     bool tried_upload, tried_asking;

@@ -75,7 +75,7 @@ def start_rclone(shell):
     peer = Endpoint(shell, free_port(), other_stores.KEYS)
     shell.must("mkdir served")
     Daemon(shell, "rclone").spawn(
-        f"{find('rclone')} serve s3 served --addr 127.0.0.1:{peer.port} --auth-key {','.join(peer.keys)}")
+        f"{find('rclone')} serve s3 served --copy-links --addr 127.0.0.1:{peer.port} --auth-key {','.join(peer.keys)}")
     assert wait_for(lambda: succeeded(peer.get("")))
     return peer
 

@@ -7,10 +7,12 @@ import itertools
 import os
 import resource
 import shutil
+from pathlib import Path
 
 import pytest
 
 from model import peers
+from model.costs import Meter
 from model.machines import Shell
 from rig.s3.site import Site
 from rig.util import MIB, blob, same_clock
@@ -25,7 +27,9 @@ def peer(request, tmp_path_factory):
     if not peers.find(PROGRAMS[request.param]) or same_clock():
         pytest.skip(f"needs {PROGRAMS[request.param]}, at the real date")
     with contextlib.chdir(tmp_path_factory.mktemp(request.param)), Shell() as shell:
-        yield peers.start(shell, request.param)
+        started = peers.start(shell, request.param)
+        started.is_rclone = request.param == "rclone"
+        yield started
 
 
 class Both(Site):
@@ -54,6 +58,12 @@ class Both(Site):
         assert done.returncode == 0 and "warning" not in done.stderr, done.stderr
         return done.stdout
 
+    def move_within(self, *words):
+        """At rclone, the sources stay."""
+        done = self.order("mv", *words)
+        assert (done.returncode, "nothing proves" in done.stderr) == (self.peer.is_rclone,) * 2, done.stderr
+        assert "warning" not in done.stderr
+
     def there(self, key):
         reply = self.peer.get(f"{self.name}/{key}")
         return reply.body if reply.status == 200 else None
@@ -73,13 +83,14 @@ def test_an_ordinary_tree_is_moved_in_every_direction(t):
     t.must("mv", "-r", *IN_PARTS, "--metadata", "camera=x 100", "--cache-control", "max-age=1, public",
            t.dir, f"{t.far}/one")
     assert t.files() == []
-    t.must("mv", "-r", f"{t.far}/one", f"{t.far}/two")
-    t.must("mv", f"{t.far}/two/d.txt", f"{t.far}/two/renamed.txt")
+    t.move_within("-r", f"{t.far}/one", f"{t.far}/two")
+    t.move_within(f"{t.far}/two/d.txt", f"{t.far}/two/renamed.txt")
     t.must("mv", "-r", *IN_PARTS, f"{t.far}/two", t.url)
     t.must("mv", "-r", *IN_PARTS, t.url, f"{t.far}/three")
     assert t.keys() == []
     t.must("mv", "-r", f"{t.far}/three", t.dir)
-    assert t.files() == sorted({*names, "renamed.txt"} - {"d.txt"}) and (t.dir / "large").read_bytes() == large
+    assert t.files() == sorted({*names, "renamed.txt"} - (set() if t.peer.is_rclone else {"d.txt"}))
+    assert (t.dir / "large").read_bytes() == large
 
 
 @pytest.mark.parametrize("header,value", [
@@ -132,6 +143,29 @@ def test_a_move_between_two_spellings_with_different_times_keeps_the_object(t):
     t.peer.send("PUT", f"{t.name}/{DECOMPOSED}/k", headers={"x-amz-meta-mtime": "1600000000"}, body="only copy")
     t.order("mv", "-r", f"{t.far}/{DECOMPOSED}", f"{t.far}/{COMPOSED}")
     assert b"only copy" in (t.there(f"{COMPOSED}/k"), t.there(f"{DECOMPOSED}/k"))
+
+
+@pytest.mark.parametrize("peer", ["rclone"], indirect=True)
+@pytest.mark.parametrize("command", ["cp", "sync", "mv"])
+def test_a_link_to_a_folder_costs_no_object(t, command):
+    only_copy = "only copy" * (MIB // 3)
+    os.mkdir(f"served/{t.name}/real")
+    os.symlink("real", f"served/{t.name}/link")
+    t.peer.send("PUT", f"{t.name}/first", body="makes rclone read the folder")
+    assert t.there("link/k") is None  # rclone remembers that
+    t.peer.send("PUT", f"{t.name}/real/k", body=only_copy)
+    done = t.order(command, *["-r"] * (command != "sync"), f"{t.far}/real", f"{t.far}/link")
+    assert (done.returncode, "nothing proves" in done.stderr) == (command == "mv",) * 2, done.stderr
+    assert Path(f"served/{t.name}/real/k").read_text() == only_copy
+
+
+@pytest.mark.parametrize("peer", ["rclone"], indirect=True)
+def test_a_look_for_tags_does_not_fetch_the_copy(t):
+    t.raw.request("PUT", t.bucket, "k", headers={"x-amz-tagging": "a=b"}, body=blob(MIB))
+    with contextlib.closing(Meter(t.peer.port)) as meter:
+        t.credentials.write_text(t.credentials.read_text().replace(f":{t.peer.port}", f":{meter.port}"))
+        assert "lacks its tags" in t.order("mv", f"{t.url}/k", f"{t.far}/").stderr
+        assert MIB < meter.carried.total() < 1.05 * MIB
 
 
 @pytest.mark.parametrize("command", ["cp", "mv"])

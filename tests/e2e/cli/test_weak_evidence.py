@@ -125,13 +125,13 @@ def test_two_spellings_of_one_object_may_have_different_times(t, words):
 
         def edit(self, request, headers, body):
             if "last-modified" in headers and self.asked[-1][1] == "D/k":
-                headers["last-modified"] = "Wed, 01 Jan 2020 00:00:00 GMT"
+                headers |= {"last-modified": "Wed, 01 Jan 2020 00:00:00 GMT", "x-amz-content-sha256": "UNSIGNED-PAYLOAD"}
             return super().edit(request, headers, body)
 
     t.put("d/k")
     source, target, *flags = words
     with DatesBySpelling(t) as store:
-        t.fails(1, "the same object", "mv", *flags, f"{t.url}/{source}", f"{t.url}/{target}", "--endpoint", store.url)
+        t.fails(1, "nothing proves", "mv", *flags, f"{t.url}/{source}", f"{t.url}/{target}", "--endpoint", store.url)
     assert t.keys() == ["d/k"]
 
 
@@ -200,36 +200,37 @@ def test_no_source_is_removed_before_its_rivals_are_written(t, upload):
     assert ("may have replaced this one" in told) == upload, "only an object has an ETag that proves its copy"
 
 
-@pytest.mark.parametrize("source,target", [("K", "k"), ("k", "K"), ("D/k", "d/k")])
+class EmptiesItsSource(IgnoresCase):
+    """Like rclone, it destroys an object that it copies onto itself. Its listings have stale ETags."""
+
+    def rewrite(self, request, headers):
+        super().rewrite(request, headers)
+        if headers.get("x-amz-copy-source", "").endswith(f"/{request.key}"):
+            del headers["x-amz-copy-source"]
+
+    def edit(self, request, headers, body):
+        return re.sub(rb"<ETag>.*?</ETag>", b'<ETag>"stale"</ETag>', super().edit(request, headers, body))
+
+
+@pytest.mark.parametrize("words", ["K k", "k K", "D/k d/k", "-r D d"])
 @pytest.mark.parametrize("command", ["cp", "mv"])
-def test_a_copy_onto_another_spelling_of_itself_is_refused(t, command, source, target):
-    t.put(source.lower())
-    with IgnoresCase(t) as store:
-        t.fails(1, "the same object", command, f"{t.url}/{source}", f"{t.url}/{target}", "--endpoint", store.url)
-    assert t.keys() == [source.lower()] and "PUT" not in dict(store.asked)
+def test_a_copy_onto_another_spelling_of_itself_keeps_the_object(t, command, words):
+    *flags, source, target = words.split()
+    key = "k" if len(words) == 3 else "d/k"
+    t.put(key, text="only copy")
+    with EmptiesItsSource(t) as store:
+        done = t.server.cli(command, *flags, f"{t.url}/{source}", f"{t.url}/{target}", "--endpoint", store.url,
+                            check=False, text=True)
+    assert (done.returncode, t.keys(), t.read(key)) == (int(command == "mv"), [key], b"only copy"), done.stderr
+    assert command == "cp" or ("does not list K" if target == "K" else "nothing proves") in done.stderr
 
 
-def test_a_repeated_copy_to_another_key_needs_no_exact_spelling(t):
-    t.put("from/k")
-    with IgnoresCase(t) as store:
-        for _ in "new", "replacing":
-            t.run("cp", "-r", f"{t.url}/from", f"{t.url}/TO", "--endpoint", store.url)
-    assert t.keys() == ["from/k", "to/k"] and ("HEAD", "TO/k") not in store.asked
-
-
-@pytest.mark.parametrize("listed", [b"", b'<ETag>"stale"</ETag>'])
-@pytest.mark.parametrize("command", ["cp -r", "mv -r", "sync"])
-def test_no_listed_etag_proves_that_two_spellings_are_two_objects(t, command, listed):
-    class ListsOtherETags(IgnoresCase):
-        def edit(self, request, headers, body):
-            if request.folder == "d":  # So that sync has something to copy.
-                body = re.sub(rb"<Size>\d+", b"<Size>999", body)
-            return re.sub(rb"<ETag>.*?</ETag>", listed, super().edit(request, headers, body))
-
-    t.put("d/k")
-    with ListsOtherETags(t) as store:
-        t.fails(1, "the same object", *command.split(), f"{t.url}/D", f"{t.url}/d", "--endpoint", store.url)
-    assert t.keys() == ["d/k"] and ("PUT", "d/k") not in store.asked
+def test_a_copy_to_another_object_is_left_to_the_store(t):
+    t.put("from/k", "to/other")
+    with Other(t) as store:
+        for target in "to/k", "to/other":
+            t.run("cp", f"{t.url}/from/k", f"{t.url}/{target}", "--endpoint", store.url)
+    assert t.read("to/k") == t.read("to/other") == t.read("from/k") and ("GET", "from/k") not in store.asked
 
 
 def test_a_move_replaces_an_equal_object_and_needs_no_right_to_look(t):
@@ -237,9 +238,15 @@ def test_a_move_replaces_an_equal_object_and_needs_no_right_to_look(t):
         def answer(self, request):
             return disguises.error(403, "AccessDenied") if request.command != "PUT" else super().answer(request)
 
+    class OldSource(Other):
+        def edit(self, request, headers, body):
+            if request.key == "d/a":
+                headers["last-modified"] = "Wed, 01 Jan 2020 00:00:00 GMT"
+            return body
+
     t.put("d/a", "d/b", text="same")
     t.write("d/c", "d/e")
-    with Other(t) as store, WriteOnly(t) as box:
+    with OldSource(t) as store, WriteOnly(t) as box:
         t.run("mv", f"{t.url}/d/a", f"{t.url}/d/b", "--endpoint", store.url)
         t.fails(0, "could not be verified", "mv", t.dir / "d/c", f"{t.url}/d/", "--endpoint", box.url)
         t.fails(0, "relies on If-None-Match", "mv", "--no-clobber", "-r", t.dir, t.url, "--endpoint", box.url)

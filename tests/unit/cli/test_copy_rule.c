@@ -42,78 +42,51 @@ static void a_marker_replaces_nothing(void **state)
     }
 }
 
-static void keys_are_alike_but_for_their_spelling(void **state)
+static void only_answers_that_one_object_cannot_give_are_proof(void **state)
 {
-    static const struct {
-        const char *a, *b;
-        bool alike;
-    } rows[] = {
-        {"k", "/k", true},           {"a/./b/", "A//b", true},
-        {"x/../d", "d", true},       {"caf\xc3\xa9/k", "cafe\xcc\x81/k", true},
-        {"/", "\xcc", true},         {"p/src/x", "p//dst/x", false},
-        {"k", "k.bak", false},       {"cafe\xcc\x81", "bak", false},
-        {"2026/k", "2027/k", false},
-    };
-
-    (void)state;
-    for (size_t i = 0; i < COUNT(rows); i++) {
-        EXPECT(rows[i].a, copy_rule_keys_alike(rows[i].a, rows[i].b),
-               rows[i].alike);
-        EXPECT(rows[i].b, copy_rule_keys_alike(rows[i].b, rows[i].a),
-               rows[i].alike);
-    }
-}
-
-static void no_copy_is_written_over_its_source(void **state)
-{
-    static const struct {
+    const struct copy_answer one = {PRESENCE_PRESENT, 5, 7000, "a", false},
+                             absent = {.presence = PRESENCE_ABSENT},
+                             denied = {.presence = PRESENCE_DENIED};
+    const struct {
         const char *name;
-        /* target, twin, source, same time, keeps its source */
-        struct copy_names names;
-        enum copy_start start;
+        struct copy_answer source, target;
+        uint64_t written_ms;
+        bool is_proof;
     } rows[] = {
-        {"a free name", {.target = SPELLING_ABSENT}, START_WRITE},
-        {"an old object", {.target = SPELLING_OWN}, START_WRITE},
-        {"a write-only target", {.target = SPELLING_ANY}, START_WRITE},
-        {"another key's object", {.target = SPELLING_OTHER}, START_NAME_TAKEN},
-        {"an equal object",
-         {SPELLING_OWN, true, SPELLING_OWN, true, false},
-         START_WRITE},
-        {"/k to k",
-         {SPELLING_OWN, true, SPELLING_OTHER, true, false},
-         START_ONTO_ITSELF},
-        {"k to /k",
-         {SPELLING_OTHER, true, SPELLING_OWN, true, false},
-         START_ONTO_ITSELF},
-        {"a time for each spelling",
-         {SPELLING_OWN, true, SPELLING_OTHER, false, false},
-         START_ONTO_ITSELF},
-        {"twins without a listing",
-         {SPELLING_ANY, true, SPELLING_ANY, true, false},
-         START_ONTO_ITSELF},
-        {"a repeated move without a listing",
-         {SPELLING_ANY, true, SPELLING_ANY, false, false},
-         START_WRITE},
-        {"cp of k to /k",
-         {SPELLING_OTHER, true, SPELLING_OWN, true, true},
-         START_ONTO_ITSELF},
-        {"cp of /k to k",
-         {SPELLING_OWN, true, SPELLING_OTHER, false, true},
-         START_ONTO_ITSELF},
-        {"a repeated cp",
-         {SPELLING_OWN, true, SPELLING_OWN, true, true},
-         START_WRITE},
-        {"a repeated cp without a listing",
-         {SPELLING_ANY, true, SPELLING_ANY, true, true},
-         START_WRITE},
-        {"cp over another key's object",
-         {.target = SPELLING_OTHER, .keeps_source = true},
-         START_WRITE},
+        {"a free name", one, absent, 0, true},
+        {"a copy that is missing", one, absent, 9000, false},
+        {"equal answers", one, one, 0, false},
+        {"equal answers after the copy", one, one, 9000, false},
+        {"another size", one, {PRESENCE_PRESENT, 6, 7000, "a", false}, 0, true},
+        {"another time", one, {PRESENCE_PRESENT, 5, 8000, "a", false}, 0, true},
+        {"another ETag", one, {PRESENCE_PRESENT, 5, 7000, "b", false}, 0, true},
+        {"the time of a name",
+         one,
+         {PRESENCE_PRESENT, 5, 8000, "a", true},
+         0,
+         false},
+        {"the time of the source's name",
+         {PRESENCE_PRESENT, 5, 8000, "a", true},
+         one,
+         0,
+         false},
+        {"an unread source", denied, one, 9000, false},
+        {"an unread target", one, denied, 0, false},
+        {"a source that the write has left old", one, denied, 8000, true},
+        {"a source of the write's second", one, denied, 7999, false},
+        {"a source without a time",
+         {PRESENCE_PRESENT, 5, 0, "a", false},
+         denied,
+         8000,
+         false},
     };
 
     (void)state;
     for (size_t i = 0; i < COUNT(rows); i++) {
-        EXPECT(rows[i].name, copy_rule_start(rows[i].names), rows[i].start);
+        EXPECT(rows[i].name,
+               copy_rule_proves_apart(rows[i].source, rows[i].target,
+                                      rows[i].written_ms),
+               rows[i].is_proof);
     }
 }
 
@@ -206,8 +179,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_marker_replaces_nothing),
-        cmocka_unit_test(keys_are_alike_but_for_their_spelling),
-        cmocka_unit_test(no_copy_is_written_over_its_source),
+        cmocka_unit_test(only_answers_that_one_object_cannot_give_are_proof),
         cmocka_unit_test(a_source_goes_only_when_its_copy_was_seen),
         cmocka_unit_test(a_header_is_compared_by_its_meaning),
     };
