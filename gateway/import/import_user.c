@@ -15,7 +15,6 @@
 #include "gateway/import/import_item.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
-#include "policy/holder.h"
 #include "store/identity/minio_parts.h"
 #include "store/identity/user_names.h"
 #include "store/identity/user_policy.h"
@@ -23,6 +22,7 @@
 
 #define NAME_MARKS "+=,.@_-$" /* those of IAM, and one more */
 #define CHANGING "changing"   /* stands for a digest, and equals none */
+#define BY_IMPORT "import"    /* the text of IAM_DISABLED that an import sets */
 
 /* ---- what users and groups share ---- */
 
@@ -60,7 +60,7 @@ static bool has_rights(const struct entity *e)
 static bool is_current(const struct entity *e)
 {
     return is_of_source(e) && has_rights(e) &&
-           !says(&e->record.about, IAM_DISABLED, HOLDER_BY_IMPORT);
+           !says(&e->record.about, IAM_DISABLED, BY_IMPORT);
 }
 
 /* Free the record even after a failure. */
@@ -98,7 +98,7 @@ static int disable(struct iam_record *record, void *unused, struct err *err)
     (void)unused;
     return iam_record_is_disabled(record)
                ? 0
-               : note(record, IAM_DISABLED, HOLDER_BY_IMPORT, err);
+               : note(record, IAM_DISABLED, BY_IMPORT, err);
 }
 
 /* An earlier release has recorded no names, and MinIO may rename a policy. */
@@ -136,7 +136,7 @@ static int complete(struct iam_record *record, void *import_item,
     const struct import_item *item = import_item;
     int rc;
 
-    if (says(&record->about, IAM_DISABLED, HOLDER_BY_IMPORT)) {
+    if (says(&record->about, IAM_DISABLED, BY_IMPORT)) {
         iam_list_remove(&record->about, IAM_DISABLED);
     }
     if (says(&record->about, IAM_IMPORTED_RIGHTS, item->digest)) {

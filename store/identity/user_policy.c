@@ -10,10 +10,8 @@
 #include "meta/tables/users/meta_group.h"
 #include "meta/tables/users/meta_user.h"
 #include "meta/tables/users/user_row.h"
-#include "policy/holder.h"
 #include "policy/iam.h"
 #include "policy/iam_record.h"
-#include "policy/iam_statement.h"
 #include "policy/narrow.h"
 #include "store/store.h"
 
@@ -81,61 +79,9 @@ static int add_record(struct texts *t, const char *row,
     return rc;
 }
 
-/* Writes @policy with only the statements that deny, or nothing if it has none.
- */
-static void put_denies(const struct json_node *policy, struct buf *out)
-{
-    const struct json_node *list = iam_statement_list(policy);
-
-    IAM_EACH_STATEMENT (s, policy) {
-        if (!iam_statement_denies(s)) {
-            continue;
-        }
-        if (out->len == 0) {
-            buf_append(out, policy->raw, (size_t)(list->raw - policy->raw));
-            buf_char(out, '[');
-        } else {
-            buf_char(out, ',');
-        }
-        buf_append(out, s->raw, s->raw_len);
-    }
-    if (out->len > 0) {
-        const char *rest = list->raw + list->raw_len;
-        buf_char(out, ']');
-        buf_append(out, rest, (size_t)(policy->raw + policy->raw_len - rest));
-    }
-}
-
-/* Leaves of the documents from @first on only what they deny. */
-static int keep_denies(struct texts *t, size_t first, struct err *err)
-{
-    const size_t end = t->count;
-
-    t->count = first;
-    for (size_t i = first; i < end; i++) {
-        const struct iam_text whole = t->items[i];
-        struct json_tree *tree = NULL;
-        struct buf denies = {0};
-        if (json_tree_read(whole.p, whole.len, &tree, err) != 0) {
-            return ERR_BAD_INPUT;
-        }
-        put_denies(json_tree_root(tree), &denies);
-        json_tree_free(tree);
-        if (denies.len > 0) {
-            struct iam_text *kept = &t->items[t->count++];
-            *kept = whole;
-            kept->p = t->copies[t->copy_count++] = (char *)denies.data;
-            kept->len = denies.len;
-        }
-    }
-    return 0;
-}
-
-/* Disabling a group must give its members no right, so its Denies stay. */
 static int add(struct texts *t, const struct meta_user *row, struct err *err)
 {
     struct iam_record *record = &t->records[t->record_count];
-    const size_t first = t->count;
     int rc = 0;
 
     if (row->policy != NULL && !user_row_is_account(row->name)) {
@@ -145,9 +91,6 @@ static int add(struct texts *t, const struct meta_user *row, struct err *err)
             rc = add_record(t, row->name, record, err);
         }
         if (rc == 0 && iam_record_is_disabled(record)) {
-            rc = keep_denies(t, first, err);
-        }
-        if (rc == 0 && holder_shuts_out(record)) {
             t->shut_out_by = row->name;
         }
     } else if (row->policy != NULL) {
@@ -166,8 +109,7 @@ static int gather(struct texts *t, const struct meta_user *holder,
 
     t->items = mem_calloc(holders * IAM_TEXTS_MAX, sizeof *t->items);
     t->records = mem_calloc(holders, sizeof *t->records);
-    t->copies =
-        mem_calloc(holders * (IAM_LIST_MAX + IAM_TEXTS_MAX), sizeof *t->copies);
+    t->copies = mem_calloc(holders * IAM_LIST_MAX, sizeof *t->copies);
     rc = record != NULL ? add_record(t, holder->name, record, err)
                         : add(t, holder, err);
     for (size_t i = 0; i < t->group_count && rc == 0; i++) {
@@ -255,7 +197,7 @@ int user_policy_check_groups(const struct store *store, const char *user,
         struct iam_record record = {.path = ""};
         if (groups[i].policy != NULL &&
             iam_record_try(groups[i].policy, groups[i].policy_len, &record) &&
-            holder_shuts_out(&record)) {
+            iam_record_is_disabled(&record)) {
             rc = err_set(err, ERR_NOT_FOUND, "the user is in a disabled group");
         }
         iam_record_free(&record);
