@@ -1,5 +1,6 @@
-/* declared_keys.h: remembers the secret that `godwit apply` last gave each
- * access key, so that a key that was removed does not return with it.
+/* declared_keys.h: remembers the secret that `godwit apply` or an import last
+ * gave each access key, so that it does not return once the key was removed or
+ * has got another one.
  *
  * The note about a key is the row /provider:declared:HASH (record_row.h), which
  * outlasts the key and its user. It is written while the key exists, so no way

@@ -356,7 +356,12 @@ static int change_key(struct item *it, const char *id, const char *secret,
                    "the key %s is disabled or has an expiry, and stays so\n",
                    id);
     }
-    if (!is_same) {
+    if (!is_same && note == DECLARED_KEY_NOTED) {
+        buf_printf(&it->warnings,
+                   "the secret of the key %s was replaced, and stays so until "
+                   "the file has another secret for it\n",
+                   id);
+    } else if (!is_same) {
         buf_printf(&it->changes, "change the secret of the key %s\n", id);
         return it->writes ? user_keys_change(it->r, &key, secret, err) : 0;
     }

@@ -4,6 +4,7 @@ Method: a server with --apply, which is restarted.
 """
 import json
 
+from rig.access.minio_admin import Admin
 from rig.s3.s3http import S3
 
 
@@ -18,7 +19,7 @@ def test_a_removed_key_returns_only_with_another_secret(make_server, tmp_path):
     (tmp_path / "store.json").write_text(json.dumps({"users": {name: {
         "policy": "readwrite", "keys": [{"access_key": name, "secret_key_file": "secret"}]} for name in names}}))
     declare("first-secret")
-    server = make_server()
+    server = make_server("--minio-admin")
     server.cli("user", "add", "by-hand", "--account", "root", "--access-key", "by-hand", "--secret-key", "first-secret")
     server.cli("apply", file)
     assert works("first-secret") == [True] * 4
@@ -32,3 +33,6 @@ def test_a_removed_key_returns_only_with_another_secret(make_server, tmp_path):
     declare("second-secret")
     server.cli("apply", file)
     assert works("second-secret") == [True] * 4
+    Admin(server, *server.credentials)("PUT", "add-user", {"secretKey": "third-secret"}, accessKey="stays")
+    assert b"the secret of the key stays was replaced" in server.cli("apply", file).stderr
+    assert (works("second-secret")[3], works("third-secret")[3]) == (False, True)
