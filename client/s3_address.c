@@ -1,8 +1,10 @@
 #include "client/s3_address.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/names.h"
+#include "base/s3/s3_answer.h"
 #include "client/http_response.h"
 
 #define DIGITS "0123456789"
@@ -30,6 +32,25 @@ bool s3_address_needs_virtual(const char *code)
         STRINGS("SecondLevelDomainForbidden", "PathStyleDomainForbidden",
                 "VirtualHostDomainRequired", "InvalidPathAccess"),
         code);
+}
+
+void s3_address_named_region(const struct http_response *r, char *out,
+                             size_t size)
+{
+    const char *named = http_response_text(r, "x-amz-bucket-region");
+    const char *body = (const char *)r->body.data;
+    size_t len = strlen(named);
+
+    if (len == 0 && r->status == BAD_REQUEST && r->body.len > 0) {
+        named = s3_answer_element(body, body + r->body.len, "Region", &len);
+    }
+    if (named == nullptr || len >= size) {
+        len = 0;
+    }
+    snprintf(out, size, "%.*s", (int)len, len > 0 ? named : "");
+    if (!name_is_plain(out, "-_.", size)) {
+        out[0] = '\0';
+    }
 }
 
 const char *s3_address_other_region(const struct http_response *r,

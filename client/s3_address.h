@@ -12,7 +12,7 @@
 #ifndef GODWIT_CLIENT_S3_ADDRESS_H
 #define GODWIT_CLIENT_S3_ADDRESS_H
 
-#include <stdbool.h>
+#include <stddef.h>
 
 struct http_response;
 
@@ -20,6 +20,10 @@ struct http_response;
 bool s3_address_can_be_virtual(const char *bucket, const char *host);
 /* Returns true if the error @code refuses a bucket's name in the path. */
 bool s3_address_needs_virtual(const char *code);
+
+/* Writes the region that a header or the error document of @r names, or "". */
+void s3_address_named_region(const struct http_response *r, char *out,
+                             size_t size);
 
 /* Returns NULL unless the refusal @r, with the error @code or "", says that the
  * bucket is not in @region. Otherwise it returns the bucket's region, or "" if

@@ -152,6 +152,7 @@ static struct s3_peer peer_of(const struct http_response *r)
     text_parse_http_date(http_response_text(r, "date"), &peer.time_ms);
     snprintf(peer.release, sizeof peer.release, "%s",
              http_response_text(r, PEER_RELEASE_HEADER));
+    s3_address_named_region(r, peer.region, sizeof peer.region);
     return peer;
 }
 

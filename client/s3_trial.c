@@ -88,6 +88,20 @@ int s3_trial_access_key(struct s3_client *c, struct s3_peer *peer,
     return rc;
 }
 
+int s3_trial_region(struct s3_client *c, char out[S3_REGION_SIZE],
+                    struct err *err)
+{
+    struct s3_peer peer = {};
+    int rc = s3_trial_access_key(c, &peer, err);
+
+    /* Godwit lists its buckets for us-east-1 too, wherever it is. */
+    if (rc == 0 && peer.offer == REMOTE_GODWIT) {
+        (void)s3_client_greet(c, "godwit-probe", &peer, &(struct err){});
+    }
+    memcpy(out, peer.region, S3_REGION_SIZE);
+    return out[0] != '\0' ? 0 : rc;
+}
+
 static enum s3_trial_encryption encryption_named(const char *name)
 {
     if (name[0] == '\0') {

@@ -8,7 +8,7 @@
 #ifndef GODWIT_CLIENT_S3_TRIAL_H
 #define GODWIT_CLIENT_S3_TRIAL_H
 
-#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct err;
@@ -39,12 +39,15 @@ int s3_trial_minio(struct s3_client *c, const char *bucket, bool *speaks,
 int s3_trial_rclone(struct s3_client *c, const char *bucket, bool *is_rclone,
                     struct err *err);
 
+constexpr size_t S3_REGION_SIZE = 64; /* a label of a host name fits */
+
 /* What any answer tells of its server, even a refusal. */
 struct s3_peer {
     enum remote_kind offer;
-    bool is_device;   /* a device's agent, which passes objects on */
-    uint64_t time_ms; /* its clock, or 0 */
-    char release[32]; /* a Godwit's PEER_RELEASE_HEADER, or "" */
+    bool is_device;              /* a device's agent, which passes objects on */
+    uint64_t time_ms;            /* its clock, or 0 */
+    char release[32];            /* a Godwit's PEER_RELEASE_HEADER, or "" */
+    char region[S3_REGION_SIZE]; /* the one that the answer names, or "" */
 };
 /* Finds out whether the server is a Godwit under the name `minio`. */
 [[nodiscard]] int s3_client_ask_as_minio(struct s3_client *c, bool *out,
@@ -56,6 +59,10 @@ int s3_client_greet(struct s3_client *c, const char *bucket,
  * are. Fills @peer in the same way. @err must not be NULL. */
 int s3_trial_access_key(struct s3_client *c, struct s3_peer *peer,
                         struct err *err);
+/* Gets the region that the store names, or "". A refusal may name it too, and
+ * is then no error. */
+[[nodiscard]] int s3_trial_region(struct s3_client *c, char out[S3_REGION_SIZE],
+                                  struct err *err);
 
 /* ---- uploads ---- */
 

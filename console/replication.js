@@ -29,7 +29,7 @@ async function set(r = {}) {
       !r.name && field("Name", input("name", { maxlength: 63, pattern: "[A-Za-z0-9\\-]+" }),
         "Use letters, digits and hyphens."),
       field("URL", input("url", { type: "url", placeholder: "https://HOST:PORT" })),
-      field("Region", input("region", { value: r.region ?? "us-east-1" })),
+      field("Region", input("region", { required: false }), "Leave it empty to ask the store."),
       field("Access key", input("access_key", { autocomplete: "off" })),
       field("Secret key", input("secret", { type: "password", autocomplete: "off" }),
         "The store tests the key before it saves it."),
@@ -44,7 +44,8 @@ async function set(r = {}) {
       if (r.name) await unchanged(r, stored("remotes", r.name), ["url", "region", "access_key", "users"]);
       else await vacant(given.name, stored("remotes", given.name));
       return admin("POST", "remotes", {}, { body: JSON.stringify({ name: r.name,
-        users: r.users ?? "", accept: "ids,times", ...given, ca: given.ca.trim() || undefined }) });
+        users: r.users ?? "", accept: "ids,times", ...given, region: given.region || undefined,
+        ca: given.ca.trim() || undefined }) });
     },
   });
   if (saved) changed();

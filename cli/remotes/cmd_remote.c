@@ -29,8 +29,8 @@ static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_TEXT("url", url, "URL", "add: the store, https://HOST[:PORT]."),
     CLI_TEXT("remote-region", region, "NAME",
-             "add: the region used to sign requests to the other store. A new "
-             "remote has us-east-1."),
+             "add: the region used to sign requests to the other store. By "
+             "default it is the one that the store names, or else us-east-1."),
     CLI_TEXT("access-key", access_key, "KEY",
              "add: the access key for the other store."),
     CLI_TEXT("secret-key-file", secret_file, "FILE",

@@ -74,7 +74,7 @@ services:
         unzip -q "$$private/users.zip" -d "$$private/users"
 
         printf '%s\n' "$$MINIO_ROOT_PASSWORD" |
-            godwit remote add old --url "$$OLD_URL" --access-key "$$MINIO_ROOT_USER" --remote-region "$$AWS_REGION"
+            godwit remote add old --url "$$OLD_URL" --access-key "$$MINIO_ROOT_USER"
         godwit move all old --frozen --users "$$private/users" --root-keys
 
   # This stands for your applications and your init job. Give each of them this depends_on,

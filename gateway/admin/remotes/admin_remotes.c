@@ -378,10 +378,30 @@ static int put_remote(struct request *r, struct wish *w,
     return rc == 0 && w->assume != NULL ? assume(r, w, remote, err) : rc;
 }
 
+/* Unless the request names a region, the store at a new address does. It is
+ * written to @found, which @remote then borrows. */
+static int find_region(struct request *r, const struct wish *w,
+                       struct meta_remote *remote, char found[S3_REGION_SIZE],
+                       struct err *err)
+{
+    if (w->region != nullptr || (w->old.name != nullptr &&
+                                 http_endpoint_same(w->old.url, remote->url))) {
+        return 0;
+    }
+    if (remote_find_region(r->store, remote, found, err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "%s", remote->name);
+    }
+    if (found[0] != '\0') {
+        remote->region = found;
+    }
+    return 0;
+}
+
 static int apply_wish(struct request *r, struct wish *w, struct err *err)
 {
     struct meta_remote remote = merge(w);
     struct buf ca = {0}, sealed = {0};
+    char region[S3_REGION_SIZE];
     int rc = check_fields(w, &remote, err);
 
     if (rc == 0) {
@@ -394,6 +414,9 @@ static int apply_wish(struct request *r, struct wish *w, struct err *err)
         }
         remote.secret = sealed.data;
         remote.secret_len = sealed.len;
+    }
+    if (rc == 0) {
+        rc = find_region(r, w, &remote, region, err);
     }
     if (rc == 0) {
         rc = put_remote(r, w, &remote, err);

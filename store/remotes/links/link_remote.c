@@ -38,6 +38,20 @@ int remote_try(struct store *store, const struct meta_remote *r,
     return rc;
 }
 
+int remote_find_region(struct store *store, const struct meta_remote *r,
+                       char out[S3_REGION_SIZE], struct err *err)
+{
+    struct s3_client *client;
+    int rc =
+        remote_client_to_try(store, r, REMOTE_CA_OPTION, TRY_MS, &client, err);
+
+    if (rc == 0) {
+        rc = s3_trial_region(client, out, err);
+        s3_client_free(client);
+    }
+    return rc;
+}
+
 /* A Godwit takes replicas only where it names the bucket's site. */
 static enum remote_kind kind_without_site(uint64_t mark)
 {

@@ -24,6 +24,10 @@ const char *remote_kind_name(enum remote_kind kind);
  * for a few seconds at most. */
 int remote_try(struct store *store, const struct meta_remote *r,
                enum remote_kind *kind, struct err *err);
+/* Gets the region that the store of @r names, or "". */
+[[nodiscard]] int remote_find_region(struct store *store,
+                                     const struct meta_remote *r,
+                                     char out[S3_REGION_SIZE], struct err *err);
 
 struct remote_bucket {
     enum remote_kind kind;   /* the protocol that the store speaks */
