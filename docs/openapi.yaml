@@ -465,8 +465,8 @@ paths:
         and for a key also user and expires. That needs AdminGroupPut or AdminKeyPut too, AdminGroupJoin
         for groups, and AdminKeyRemove to revoke a key. Only root may import a root-key, which needs a
         policy, and whose user must be an access key of root.
-        With the member removed set to "skip", it leaves out a user or key that was removed here.
-        A policy is sent as MinIO has it, needs AdminGroupPut, and is created only if its name is free.
+        It leaves out a user, policy or key that was removed here.
+        A policy is sent as MinIO has it, needs AdminGroupPut, and replaces only one that an import from the same source has made.
       parameters:
         - {name: update, in: query, allowEmptyValue: true, description: "Change a user's policies, or an account's kind. Not with import", schema: {type: boolean}}
         - {name: import, in: query, description: "Bring such an item from MinIO's export into root's account", schema: {type: string, enum: [group, policy, user, key, root-key]}}
@@ -497,7 +497,7 @@ paths:
                 source: {type: string, description: "A name for the MinIO that the item comes from. Only with import"}
                 user: {type: string, description: "The user of a key. Only with import=key or import=root-key"}
                 expires: {type: string, description: "When a key expires. Only with import=key or import=root-key"}
-                removed: {type: string, description: "With the value skip, what was removed here is not imported again. Only with import"}
+                removed: {type: string, description: "It has no effect"}
                 groups: {type: array, items: {type: string}, description: "The groups of a user. Only with import=user"}
       responses:
         "200":
@@ -508,7 +508,7 @@ paths:
                 anyOf:
                   - {$ref: "#/components/schemas/NewKey"}
                   - {$ref: "#/components/schemas/Nothing"}
-                  - {type: object, required: [change], properties: {change: {enum: [none, created, updated, revoked]}, removed: {type: boolean, description: "The user or key had been removed here"}, rights: {type: string, description: "With compare: a JSON array of the policies that apply here, or empty"}, differs: {type: boolean, description: "The policy of this name here is another one"}}}
+                  - {type: object, required: [change], properties: {change: {enum: [none, created, updated, revoked]}, removed: {type: boolean, description: "The user, policy or key was removed here, and stays so"}, rights: {type: string, description: "With compare or differs: a JSON array of the policies that apply here, or empty"}, differs: {type: boolean, description: "The policy of this name here is another one"}}}
                   - type: object
                     required: [warning]
                     properties:
@@ -1098,7 +1098,7 @@ paths:
               properties:
                 name: {type: string, minLength: 1, maxLength: 63, description: "A new remote needs url, access_key and secret. An existing one keeps what is not named"}
                 url: {type: string}
-                region: {type: string}
+                region: {type: string, description: "By default the one that the store names, or else us-east-1"}
                 access_key: {type: string}
                 secret: {type: string}
                 users: {type: string, description: "Who may replicate to it (docs/reference/ACCESS.md), separated by commas, or *"}
@@ -1263,7 +1263,7 @@ paths:
         - {name: rate, in: query, description: "The bytes a second that fetching and proofs may read; 0 means any. Without it, the rate stays. Only with action=start", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
         - {name: all, in: query, allowEmptyValue: true, description: "start: all buckets of the remote are being moved, so a new one stops the switch. Not with action=keep-key or action=record", schema: {type: boolean}}
         - {name: rules, in: query, allowEmptyValue: true, description: "start: sets copies_rules. Not with action=keep-key or action=record", schema: {type: boolean}}
-        - {name: no_events, in: query, allowEmptyValue: true, description: "Sets no_events. Only with action=start", schema: {type: boolean}}
+        - {name: no_events, in: query, deprecated: true, allowEmptyValue: true, description: "It has no effect", schema: {type: boolean}}
         - {name: left_out, in: query, description: "start: a line for each setting that the caller has not copied. Not with action=keep-key or action=record", schema: {type: string}}
         - {name: bytes, in: query, allowEmptyValue: true, description: "prove: compare all bytes too. Not with action=keep-key or action=record", schema: {type: boolean}}
       responses:
@@ -3122,7 +3122,7 @@ components:
       properties:
         stage: {type: string, enum: [open, proved, complete], description: "proved: all buckets were switched and proved with their bytes; complete: their moves have ended too"}
         time_ms: {type: integer, description: "When it reached that stage, or 0 if it is open"}
-        ended: {type: array, items: {type: string}, description: "The buckets that are not empty, and whose move from any remote has ended"}
+        ended: {type: array, items: {type: string}, description: "The buckets whose move from any remote has ended"}
     Move:
       type: object
       required: [bucket, state, away_bytes, remote, started_ms, switched_ms, mirrors, order, force, pass, last, proof, proof_bytes, fetched]

@@ -38,11 +38,6 @@ static const struct config_row table[] = {
     MOVE_FLAG("rules", rules,
               "all, start: from another Godwit, also copy the buckets' "
               "rules, the devices' policies, and the waiting erasures."),
-    MOVE_FLAG(
-        "no-events", no_events,
-        "start: raise no events for anything that the move copies from "
-        "the old store. Writes of clients to this store still raise them. "
-        "The option holds until the move ends."),
     MOVE_TEXT(
         "remote-ca", remote_ca, "FILE",
         "all, start: first replace the CA certificates (PEM) that the servers "
@@ -52,20 +47,24 @@ static const struct config_row table[] = {
         "all: nothing writes to the old store any more, so complete the "
         "migration.\n"
         "cutover: nothing writes to the old store any more, so do not ask."),
-    MOVE_FLAG("force", force,
-              "With --users, disable the users that the export lacks, even if "
-              "it lacks all of them.\n"
-              "start: copy the settings again, in place of those here.\n"
-              "switch: proceed even if not everything could be copied.\n"
-              "prove: accept this store's side of each conflict.\n"
-              "end: skip the final check of the old store, and do not wait "
-              "until all Expires headers and checksums have been copied. Those "
-              "that have not been copied are lost."),
+    MOVE_FLAG(
+        "force", force,
+        "With --users, disable the users that the export lacks, even if "
+        "it lacks all of them.\n"
+        "start: copy the settings again, in place of those here. Also "
+        "start a bucket whose move has ended, or whose data will not fit.\n"
+        "switch: proceed even if not everything could be copied.\n"
+        "prove: accept this store's side of each conflict.\n"
+        "end: skip the final check of the old store, and do not wait "
+        "until all Expires headers and checksums have been copied. Those "
+        "that have not been copied are lost."),
     MOVE_FLAG(
         "allow-wider-access", allows_wider,
-        "With --users, accept the users and groups that were made here "
+        "With --users, accept the users, groups and policies that were made "
+        "here "
         "and have more rights than in MinIO.\n"
-        "cutover: accept the buckets that are public only here.\n"
+        "start, cutover, switch: accept the buckets that are public only "
+        "here.\n"
         "all: accept both the users with more rights and the buckets that "
         "are public only here."),
     MOVE_FLAG("bytes", bytes,
@@ -78,9 +77,11 @@ static const struct config_row table[] = {
     CLI_ROW_JSON(struct move_options),
     MOVE_TEXT(
         "users", users, "DIR",
-        "Create MinIO's users, groups and access keys here. DIR is the "
+        "Create MinIO's users, groups, policies and access keys here. DIR is "
+        "the "
         "unzipped output of `mc admin cluster iam export`. A later import "
-        "carries over what MinIO has changed or revoked since. Add --root-keys "
+        "carries over what MinIO has changed or revoked since, and leaves out "
+        "the users, policies and keys that were removed here. Add --root-keys "
         "if applications use keys that MinIO's root has made.\n"
         "all: import the users, groups and access keys from DIR, which is the "
         "unzipped output of `mc admin cluster iam export`."),
@@ -89,18 +90,12 @@ static const struct config_row table[] = {
               "made, with their policies and with rights to S3 only. The name "
               "of MinIO's root must be an access key of root here.\n"
               "all: also import the access keys that MinIO's root has made."),
-    MOVE_FLAG("policies", policies,
-              "With --users: also create the named policies that are missing."),
     MOVE_TEXT(
         "source", source, "NAME",
         "With --users: a name for this MinIO, if you import from several. "
         "An import revokes only what came under the same name. By "
         "default, a MinIO is recognized by its users.\n"
         "all: a name for this MinIO, if you import users from several."),
-    MOVE_FLAG(
-        "skip-removed", skip_removed,
-        "With --users: leave out the users and keys that were removed here.\n"
-        "all: leave out the users and keys that were removed here."),
     MOVE_FLAG("check", check,
               "With --users: change nothing, but list what an import would "
               "change. Exits with 1 if there is anything.\n"
@@ -138,7 +133,6 @@ static int check_options(const struct move_options *o, struct err *err)
     } rows[] = {
         {o->root_keys && !imports, "--root-keys requires --users"},
         {o->source != NULL && !imports, "--source requires --users"},
-        {o->skip_removed && !imports, "--skip-removed requires --users"},
         {o->remote_ca != NULL && o->check,
          "--remote-ca changes the remote, which --check must not"},
     };
@@ -235,8 +229,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
 static const struct cli_verb verbs[] = {
     {"all REMOTE",
      "Take all steps of a migration, and wait for each. It checks the space, "
-     "imports the users and their named policies, and copies all buckets "
-     "without raising events. With "
+     "imports the users and their named policies, and copies all buckets. With "
      "--frozen, it then imports the users again, cuts over, proves all bytes, "
      "and ends the moves. It stops at a failure, and resumes when you run it "
      "again. Once the migration is complete, it imports and copies nothing."},
@@ -273,7 +266,7 @@ const struct cli_command cli_move = {
     "migrate buckets and users from another store",
     "The server moves the named buckets, or all buckets, from REMOTE (see "
     "godwit remote). Versions keep their ids, times, ETags, metadata, tags and "
-    "locks. The old store is never changed.",
+    "locks, and their copies raise no events. The old store is never changed.",
     table,
     CLI_ACT(act, struct move_options, 0, NAMED_MAX + 2),
     CLI_OTHER_NAMES("proofs", "output"),

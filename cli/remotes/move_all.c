@@ -8,7 +8,6 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/result.h"
 #include "cli/frame/warnings.h"
-#include "cli/remotes/move_space.h"
 #include "cli/remotes/move_steps.h"
 #include "cli/remotes/move_wait.h"
 
@@ -98,75 +97,25 @@ static int record(const struct migration *m, const char *stage, struct err *err)
         err);
 }
 
-/* A move that was ended by hand left no evidence that it was complete, and a
- * new one could bring back what was deleted here since. */
-static int refuse_ended(const struct migration *m, const struct buf *names,
-                        struct err *err)
-{
-    for (size_t at = 0; at < names->len;) {
-        const char *name = (const char *)names->data + at;
-        at += strlen(name) + 1;
-        ANSWER_EACH (ended, m->now.root, "migration.ended") {
-            if (answer_is(ended, "", name)) {
-                return err_set(
-                    err, ERR_PRECONDITION,
-                    "%s was moved in before, and a new move can bring back "
-                    "what was deleted here; to accept that, run godwit move "
-                    "start %s %s",
-                    name, m->remote, name);
-            }
-        }
-    }
-    return 0;
-}
-
-static int refuse_lack_of_space(const struct migration *m,
-                                const struct buf *names, struct err *err)
-{
-    const struct move_space space =
-        move_space_measure(m->client, m->remote, names);
-    struct buf text = {0};
-    int rc = 0;
-
-    /* The start warns of data that barely fits. */
-    if (move_space_fit(space) == MOVE_DOES_NOT_FIT) {
-        move_space_describe(space, &text);
-        rc = err_set(err, ERR_PRECONDITION, "%s", (const char *)text.data);
-    }
-    buf_free(&text);
-    return rc;
-}
-
 static int check_buckets(const struct migration *m, struct err *err)
 {
-    struct buf names = {0};
-    int rc = move_steps_buckets(m->client, m->remote, &names, err);
-
-    if (rc == 0) {
-        rc = refuse_ended(m, &names, err);
-    }
-    if (rc == 0) {
-        rc = refuse_lack_of_space(m, &names, err);
-    }
-    buf_free(&names);
-    return rc;
+    return move_steps_validate_all(m->client, m->remote, err);
 }
 
 static int import_users(const struct migration *m, struct err *err)
 {
-    struct move_options o = *m->o;
     /* The service accounts of MinIO's root need root's key to be here. */
-    int rc = o.keep_key ? move_steps_keep_key(m->client, m->remote, err) : 0;
+    int rc =
+        m->o->keep_key ? move_steps_keep_key(m->client, m->remote, err) : 0;
 
-    o.resumes = o.policies = true;
-    return rc == 0 ? move_steps_users(&o, m->client, err) : rc;
+    return rc == 0 ? move_steps_users(m->o, m->client, err) : rc;
 }
 
 static int check_users(const struct migration *m, struct err *err)
 {
     struct move_options o = *m->o;
 
-    o.resumes = o.check = true;
+    o.check = true;
     return move_steps_users(&o, m->client, err);
 }
 
@@ -174,7 +123,6 @@ static int start(const struct migration *m, struct err *err)
 {
     struct move_options o = shared_options(m);
 
-    o.no_events = true;
     o.keep_key = m->o->keep_key;
     o.rules = m->o->rules;
     memcpy(o.rate_bytes, m->o->rate_bytes, sizeof o.rate_bytes);

@@ -14,9 +14,8 @@
 #include "store/identity/minio_policy.h"
 #include "store/remotes/moves/move_freeze.h"
 
-#define OVERRIDE "cut over with --allow-wider-access"
+#define OVERRIDE "add --allow-wider-access"
 #define ADVICE "make it private here, or " OVERRIDE
-#define UNKNOWN "it is not known whether the bucket is public here"
 
 /* ---- public access ---- */
 
@@ -219,12 +218,9 @@ int move_compare_public(const struct move_bucket *b, struct err *err)
     if (rc == ERR_DENIED && here.policy) {
         rc = 0; /* the old store can still show that it is private */
     }
-    if (rc == ERR_DENIED) {
-        /* A user who may move buckets need not have these rights. */
-        move_report_warning("%s: " UNKNOWN ": %s", b->name, err->text);
-        rc = 0;
-    } else if (rc != 0) {
-        err_wrap(err, rc, UNKNOWN);
+    if (rc != 0) {
+        err_wrap(err, rc, "it is not known whether the bucket is public here%s",
+                 rc == ERR_DENIED ? "; get the right, or " OVERRIDE : "");
     } else if (here.policy || here.acl) {
         rc = refuse_wider(b, here, policy != NULL ? policy : "", err);
     }
@@ -252,18 +248,19 @@ int move_compare_private(const struct move_bucket *b, struct err *err)
 {
     struct public_by here = {.policy = false};
     struct err unread = {{0}};
+    int rc = buckets_check_empty(b->client, b->name, &unread);
 
-    if (buckets_check_empty(b->client, b->name, &unread) !=
-            ERR_BUCKET_NOT_EMPTY ||
-        find_public_here(b, &here, &unread) != 0 || here.policy ||
+    if (rc == 0 || rc == ERR_NO_BUCKET ||
+        (find_public_here(b, &here, &unread) == 0 && here.policy) ||
         !has_public_policy_there(b)) {
         return 0;
     }
-    return err_set(err, ERR_PRECONDITION,
-                   "the bucket has private objects here, and the old store's "
-                   "policy is public; to accept that, run godwit move start "
-                   "%s %s --force",
-                   b->remote, b->name);
+    return err_set(
+        err, ERR_PRECONDITION,
+        "the bucket may have private objects here, and the old store's "
+        "policy is public; to accept that, run godwit move start "
+        "%s %s --force",
+        b->remote, b->name);
 }
 
 /* ---- the spelling of a policy ---- */
@@ -376,16 +373,11 @@ static bool is_only_here(const struct move_bucket *b, const struct row *r)
 
 void move_compare_settings(const struct move_bucket *b)
 {
-    struct err err = {{0}};
-
     for (const struct row *r = rows; r < rows + sizeof rows / sizeof *r; r++) {
         if (is_only_here(b, r)) {
             move_report_warning(
                 "%s: the bucket has %s here, but not in the old store", b->name,
                 r->what);
         }
-    }
-    if (move_compare_public(b, &err) != 0) {
-        move_report_warning("%s: %s", b->name, err.text);
     }
 }

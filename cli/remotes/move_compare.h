@@ -12,16 +12,15 @@
 
 #include "cli/remotes/move_settings.h"
 
-/* Warns of each setting that only this store's bucket has, and of what
- * move_compare_public would refuse. */
+/* Warns of each setting that only this store's bucket has. */
 void move_compare_settings(const struct move_bucket *b);
 
 /* Returns ERR_PRECONDITION if the bucket is public here, unless it is seen to
  * be as public in the old store. */
 int move_compare_public(const struct move_bucket *b, struct err *err);
 
-/* Returns ERR_PRECONDITION if the bucket here is seen to be private and to have
- * objects, which the old store's policy would make public. */
+/* Returns ERR_PRECONDITION if the bucket here may have private objects,
+ * which the old store's policy would make public. */
 int move_compare_private(const struct move_bucket *b, struct err *err);
 
 enum move_public {

@@ -31,86 +31,6 @@
     "{\"Effect\":\"Allow\",\"Action\":\"s3:PutObject\"," \
     "\"Resource\":\"arn:aws:s3:::*\"}]}"
 
-/* ---- importing ---- */
-
-static void print_created(const struct move_users_options *o, const char *name)
-{
-    const char *state = o->check ? "missing" : "moved";
-
-    if ((o->json || summary_shows(o->check ? "policies that are missing"
-                                           : "policies that are moved")) &&
-        result_texts(o->json,
-                     STRINGS("kind", "policy", "name", name, "state", state))) {
-        fputs("policy ", stdout);
-        cli_print_name(name);
-        printf(": %s\n", state);
-    }
-}
-
-/* Returns true if the store has lacked the policy. */
-static bool import_one(const struct move_users_options *o,
-                       const struct json_node *policy, struct s3_client *to)
-{
-    char *text = mem_strndup(policy->raw, policy->raw_len);
-    struct buf body = {0};
-    struct json_writer w = json_write_start(&body);
-    struct answer a = {0};
-    struct err err = {{0}};
-    const bool only_looks = o->check || !o->policies;
-    bool was_missing;
-    int rc;
-
-    cli_write_texts(
-        &w, STRINGS("source", "", "name", policy->name, "policy", text));
-    json_write_finish(&w);
-    rc = answer_post(
-        to, "/-/users",
-        STRINGS("import", "policy", "check", only_looks ? "" : NULL), &body, &a,
-        &err);
-    was_missing = rc == 0 && answer_is(a.root, "change", "created");
-    if (rc == 0 && answer_bool(a.root, "differs?")) {
-        move_report_warning(
-            "the policy %s differs from MinIO's policy of that name, and stays "
-            "as it is here; mc admin policy create replaces it",
-            policy->name);
-    } else if (rc != 0 && o->policies && !(rc == ERR_DENIED && o->check)) {
-        move_report_warning("the policy %s cannot be created here: %s",
-                            policy->name, err.text);
-    }
-    answer_free(&a);
-    buf_free(&body);
-    free(text);
-    return was_missing;
-}
-
-bool move_policies_import(const struct move_users_options *o,
-                          const struct json_node *policies,
-                          struct s3_client *to)
-{
-    struct buf left = {0};
-    bool whole = true;
-
-    for (const struct json_node *p = policies->first; p != NULL; p = p->next) {
-        if (ready_policies_find(p->name) != NULL || !import_one(o, p, to)) {
-            continue;
-        }
-        if (o->policies) {
-            print_created(o, p->name);
-            whole = !o->check;
-        } else {
-            buf_printf(&left, "%s%s", left.len > 0 ? ", " : "", p->name);
-        }
-    }
-    if (left.len > 0) {
-        move_report_warning(
-            "without --policies, these named policies of MinIO are not created "
-            "here, and cannot be attached to new users: %s",
-            (const char *)left.data);
-    }
-    buf_free(&left);
-    return whole;
-}
-
 /* ---- comparing ---- */
 
 static void add_one(const struct json_node *policy, struct buf *set)
@@ -193,4 +113,117 @@ enum move_rights move_policies_compare(const struct buf *here,
     }
     buf_free(&widest);
     return outcome;
+}
+
+int move_policies_validate(const struct move_users_options *o, const char *kind,
+                           const char *name, const char *rights,
+                           const struct buf *minio, struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf here = {};
+    [[gnu::cleanup(buf_free)]] struct buf words = {};
+
+    buf_str(&here, rights);
+    const enum move_rights outcome =
+        move_policies_compare(&here, minio, strcmp(kind, "user") == 0, &words);
+    if (outcome == MOVE_RIGHTS_MORE && !o->allows_wider) {
+        return err_set(err, ERR_EXISTS,
+                       "the %s was made here, and has more rights: %.180s; "
+                       "remove the %s and import again, or add "
+                       "--allow-wider-access",
+                       kind, (const char *)words.data, kind);
+    }
+    if (outcome != MOVE_RIGHTS_SAME) {
+        move_report_warning("the %s %s was made here, and keeps %s rights: %s",
+                            kind, name,
+                            outcome == MOVE_RIGHTS_MORE ? "more" : "fewer",
+                            (const char *)words.data);
+    }
+    return 0;
+}
+
+/* ---- importing ---- */
+
+static void print_state(const struct move_users_options *o, const char *name,
+                        const char *state, const char *note)
+{
+    char kind[64];
+
+    snprintf(kind, sizeof kind, "policies that are %s", state);
+    if ((o->json || note != nullptr || summary_shows(kind)) &&
+        result_texts(o->json, STRINGS("kind", "policy", "name", name, "state",
+                                      state, "note", note))) {
+        fputs("policy ", stdout);
+        cli_print_name(name);
+        printf(": %s%s", state, note != nullptr ? ": " : "");
+        cli_print_line("", note != nullptr ? note : "");
+    }
+}
+
+static int send_policy(const struct move_users_options *o, const char *source,
+                       const struct json_node *policy, struct s3_client *to,
+                       struct answer *a, struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf body = {};
+    struct json_writer w = json_write_start(&body);
+    char *text = mem_strndup(policy->raw, policy->raw_len);
+
+    cli_write_texts(
+        &w, STRINGS("source", source, "name", policy->name, "policy", text));
+    json_write_finish(&w);
+    free(text);
+    return answer_post(
+        to, "/-/users",
+        STRINGS("import", "policy", "check", o->check ? "" : NULL), &body, a,
+        err);
+}
+
+/* Returns false if the store does not match the export afterwards. */
+static bool import_one(const struct move_users_options *o, const char *source,
+                       const struct json_node *policy, struct s3_client *to)
+{
+    [[gnu::cleanup(answer_free)]] struct answer a = {};
+    [[gnu::cleanup(buf_free)]] struct buf minio = {};
+    struct err err = {};
+    int rc = send_policy(o, source, policy, to, &a, &err);
+
+    if (rc == ERR_BAD_INPUT || rc == ERR_LIMIT) {
+        move_report_warning("the policy %s cannot be created here: %s",
+                            policy->name, err.text);
+        return true;
+    }
+    if (rc == ERR_DENIED && o->check) {
+        return true;
+    }
+    if (rc == 0 && answer_bool(a.root, "differs?")) {
+        add_one(policy, &minio);
+        /* A server of 0.8.0 sends no rights, which then count as more. */
+        rc = move_policies_validate(o, "policy", policy->name,
+                                    json_text_or(a.root, "rights", "?"), &minio,
+                                    &err);
+    }
+    if (rc != 0) {
+        print_state(o, policy->name, "not moved", err.text);
+    } else if (answer_bool(a.root, "removed?")) {
+        print_state(o, policy->name, "left out", "it was removed here");
+    } else if (answer_is(a.root, "change", "created")) {
+        print_state(o, policy->name, o->check ? "missing" : "moved", nullptr);
+    } else if (answer_is(a.root, "change", "updated")) {
+        print_state(o, policy->name, o->check ? "to be updated" : "updated",
+                    nullptr);
+    }
+    return rc == 0 && (!o->check || answer_is(a.root, "change", "none"));
+}
+
+bool move_policies_import(const struct move_users_options *o,
+                          const char *source, const struct json_node *policies,
+                          struct s3_client *to)
+{
+    bool whole = true;
+
+    for (const struct json_node *p = policies->first; p != NULL; p = p->next) {
+        if (ready_policies_find(p->name) == NULL) {
+            whole &= import_one(o, source, p, to);
+        }
+    }
+    return whole;
 }

@@ -10,16 +10,16 @@
 #include <stdbool.h>
 
 struct buf;
+struct err;
 struct json_node;
 struct move_users_options;
 struct s3_client;
 
-/* Creates those of @policies that the store @to lacks, or only names them
- * unless o->policies is set. No imported user depends on them, so a failure or
- * a difference is only a warning. Returns false if a check has found one to
- * create. */
+/* Imports the @policies of the MinIO @source into the store @to, and returns
+ * false if that does not match afterwards. No imported user depends on them, so
+ * one that cannot be translated gets only a warning. */
 bool move_policies_import(const struct move_users_options *o,
-                          const struct json_node *policies,
+                          const char *source, const struct json_node *policies,
                           struct s3_client *to);
 
 /* Adds to @set (policy/narrow.h) what each policy in the comma-separated list
@@ -35,5 +35,14 @@ enum move_rights { MOVE_RIGHTS_SAME, MOVE_RIGHTS_FEWER, MOVE_RIGHTS_MORE };
 enum move_rights move_policies_compare(const struct buf *here,
                                        const struct buf *minio, bool of_user,
                                        struct buf *words);
+
+/* Returns ERR_EXISTS if the @rights of a user, group or policy that was made
+ * here exceed those in @minio, unless @o allows that. It warns of the other
+ * differences. */
+[[nodiscard]] int move_policies_validate(const struct move_users_options *o,
+                                         const char *kind, const char *name,
+                                         const char *rights,
+                                         const struct buf *minio,
+                                         struct err *err);
 
 #endif

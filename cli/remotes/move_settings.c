@@ -111,23 +111,24 @@ static int set_versioning(const struct move_bucket *b, const char *status,
     return put_setting(b, "versioning", document, err);
 }
 
-static int suspend_versioning(const struct move_bucket *b, struct err *err)
+/* A suspension would let writes destroy what the bucket here has protected. */
+static int suspend_versioning(const struct move_bucket *b, bool force,
+                              struct err *err)
 {
     char *before = NULL;
-    int rc;
+    int rc = move_read_own_setting(b, "versioning", &before, err);
+    const bool is_on = s3_abilities_versioning(before) == S3_VERSIONS_ENABLED;
 
-    (void)move_read_own_setting(b, "versioning", &before, &(struct err){{0}});
-    rc = set_versioning(b, "Suspended", err);
-    if (rc == 0 && s3_abilities_versioning(before) == S3_VERSIONS_ENABLED) {
-        move_report_warning(
-            "%s: the bucket's versioning is now suspended, as in the old store",
-            b->name);
-    }
     free(before);
-    return rc;
+    if (rc == 0 && is_on && !force) {
+        printf("%s: versioning stays on, although the old store suspends it\n",
+               b->name);
+        return 0;
+    }
+    return rc == 0 ? set_versioning(b, "Suspended", err) : rc;
 }
 
-int move_bucket(const struct move_bucket *b, struct err *err)
+int move_bucket(const struct move_bucket *b, bool force, struct err *err)
 {
     char *versioning, *lock = NULL;
     bool locked = false;
@@ -145,7 +146,7 @@ int move_bucket(const struct move_bucket *b, struct err *err)
     if (rc == 0 && state == S3_VERSIONS_ENABLED) {
         rc = set_versioning(b, "Enabled", err);
     } else if (rc == 0 && state == S3_VERSIONS_SUSPENDED) {
-        rc = suspend_versioning(b, err);
+        rc = suspend_versioning(b, force, err);
     }
     free(versioning);
     free(lock);

@@ -37,8 +37,8 @@ bool move_has_named(const struct move_bucket *b, const char *path,
                     const char *list, const char *name);
 
 /* Creates the bucket unless it exists, with the versioning and Object Lock that
- * it has in the old store. */
-int move_bucket(const struct move_bucket *b, struct err *err);
+ * it has in the old store. Only @force suspends versioning that is on here. */
+int move_bucket(const struct move_bucket *b, bool force, struct err *err);
 
 /* Brings all settings but the lifecycle rules. It prints each that it could not
  * bring, and returns false if there was one. With @again it also removes those

@@ -72,16 +72,18 @@ void move_space_describe(struct move_space s, struct buf *out)
                      "left for uploads");
 }
 
-enum move_fit move_space_warn(struct s3_client *client, const char *remote,
-                              const struct buf *names)
+int move_space_validate(struct s3_client *client, const char *remote,
+                        const struct buf *names, bool must_fit, struct err *err)
 {
     const struct move_space s = move_space_measure(client, remote, names);
-    struct buf text = {0};
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
 
     move_space_describe(s, &text);
+    if (must_fit && move_space_fit(s) == MOVE_DOES_NOT_FIT) {
+        return err_set(err, ERR_PRECONDITION, "%s", (const char *)text.data);
+    }
     if (text.len > 0) {
         warnings_show((const char *)text.data);
     }
-    buf_free(&text);
-    return move_space_fit(s);
+    return 0;
 }

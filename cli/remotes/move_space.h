@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 struct buf;
+struct err;
 struct s3_client;
 
 enum move_fit {
@@ -35,8 +36,11 @@ struct move_space move_space_measure(struct s3_client *client,
 enum move_fit move_space_fit(struct move_space s);
 void move_space_describe(struct move_space s, struct buf *out);
 
-/* Does all three, and shows the sentence as a warning. */
-enum move_fit move_space_warn(struct s3_client *client, const char *remote,
-                              const struct buf *names);
+/* Does all three. The sentence is the error ERR_PRECONDITION if the data does
+ * not fit and @must_fit is set, and otherwise a warning. */
+[[nodiscard]] int move_space_validate(struct s3_client *client,
+                                      const char *remote,
+                                      const struct buf *names, bool must_fit,
+                                      struct err *err);
 
 #endif

@@ -76,8 +76,8 @@ static int request_with(struct run *r, const char *bucket, const char *left_out,
         left_out,
         "rules",
         r->o->rules ? "true" : NULL,
-        "no_events",
-        r->o->no_events && strcmp(r->action, "start") == 0 ? "true" : NULL,
+        "no_events", /* for a server of release 0.8.0 */
+        strcmp(r->action, "start") == 0 ? "true" : NULL,
         "all",
         r->all ? "true" : NULL,
         NULL};
@@ -159,13 +159,10 @@ static int begin_last_pass(struct run *r, const char *bucket, struct err *err)
     return rc == 0 || r->o->force ? request(r, bucket, err) : rc;
 }
 
-/* A server that cannot record a migration names no bucket as ended. */
 static int read_moves_with_ended(struct run *r, struct err *err)
 {
-    int rc = answer_ask(r->client, "GET", "/-/moves",
-                        STRINGS("migration", r->remote), &r->before, err);
-
-    return rc == ERR_PRECONDITION ? read_moves(r, &r->before, err) : rc;
+    return answer_ask(r->client, "GET", "/-/moves",
+                      STRINGS("migration", r->remote), &r->before, err);
 }
 
 static bool has_ended(const struct run *r, const char *bucket)
@@ -179,26 +176,32 @@ static bool has_ended(const struct run *r, const char *bucket)
     return name != NULL;
 }
 
-/* A start of all buckets is repeated during a migration to add the new ones. It
- * must not undo what was done here to a bucket that is finished. */
+/* A new move would undo what was done here to a bucket that is finished. While
+ * other buckets are being moved, a --force without names is meant for those. */
 static int check_ended(const struct run *r, const char *bucket, struct err *err)
 {
-    if (!has_ended(r, bucket)) {
+    const bool is_meant =
+        !r->all || !answer_find(r->before.root, "moves", "remote", r->remote);
+
+    if (!has_ended(r, bucket) || (r->o->force && is_meant)) {
         return 0;
     }
-    if (r->all &&
-        answer_find(r->before.root, "moves", "remote", r->remote) != NULL) {
-        return err_set(
-            err, ERR_PRECONDITION,
-            "skipped, because it was moved in before; to copy its "
-            "settings and objects again, run godwit move start %s %s",
-            r->remote, bucket);
-    }
-    warnings_print(
-        "%s: the bucket was moved in before, so this move can bring back the "
-        "settings and objects that were removed here since",
-        bucket);
-    return 0;
+    return err_set(err, ERR_PRECONDITION,
+                   "skipped, because it was moved in before, and a new move "
+                   "can bring back the settings and objects that were removed "
+                   "here; to accept that, run godwit move start %s %s --force",
+                   r->remote, bucket);
+}
+
+/* After the switch, the settings here are the operator's own. */
+static int check_public(const struct run *r, const char *bucket,
+                        struct err *err)
+{
+    const struct move_bucket b = {r->client, r->remote, bucket, NULL};
+
+    return r->o->allows_wider || was_switched(r, bucket)
+               ? 0
+               : move_compare_public(&b, err);
 }
 
 /* Only --force copies the settings again, so that later changes here stay. */
@@ -210,11 +213,11 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
     bool is_new = find_move(&r->before, bucket) == NULL;
     int rc = check_ended(r, bucket, err);
 
-    if (rc == 0 && is_new && !r->o->force && !has_ended(r, bucket)) {
+    if (rc == 0 && is_new && !r->o->force) {
         rc = move_compare_private(&b, err);
     }
     if (rc == 0 && (is_new || r->o->force)) {
-        rc = move_bucket(&b, err);
+        rc = move_bucket(&b, r->o->force, err);
     }
     if (rc != 0 && strstr(err->text, S3_OTHER_REGION) != NULL) {
         return err_wrap(err, rc,
@@ -232,6 +235,7 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
         move_compare_settings(&b);
         move_find_left_out(&b, move_godwit_usage(r->old, &b));
         move_lifecycle(&b, MOVE_RULES_PREVIEW, &(struct err){{0}});
+        rc = check_public(r, bucket, err); /* as the settings have left it */
     }
     if (rc == 0) {
         move_lines_merge(kept, left_out.len > 0 ? (char *)left_out.data : "");
@@ -321,7 +325,6 @@ static int complete_switch(const struct run *r, const char *bucket,
     return rc;
 }
 
-/* After the switch, the settings here are the operator's own. */
 static void compare_until_switched(const struct run *r, const char *bucket)
 {
     const struct move_bucket b = {r->client, r->remote, bucket, NULL};
@@ -329,6 +332,15 @@ static void compare_until_switched(const struct run *r, const char *bucket)
     if (!was_switched(r, bucket)) {
         move_compare_settings(&b);
     }
+}
+
+static int begin_switch(struct run *r, const char *bucket, struct err *err)
+{
+    int rc = find_move(&r->before, bucket) != nullptr
+                 ? check_public(r, bucket, err)
+                 : no_move(err);
+
+    return rc == 0 ? begin_last_pass(r, bucket, err) : rc;
 }
 
 static int finish_switch(const struct run *r, const char *bucket,
@@ -364,13 +376,15 @@ static int preview_cutover(struct run *r, const char *bucket, struct err *err)
                        "wait until godwit move status shows it as ready");
     }
     compare_until_switched(r, bucket);
+    if (check_public(r, bucket, err) != 0) { /* the last pass may end that */
+        move_report_warning("%s: %s", bucket, err->text);
+    }
     return 0;
 }
 
 static int finish_catch_up(const struct run *r, const char *bucket,
                            const struct json_node *move, struct err *err)
 {
-    const struct move_bucket b = {r->client, r->remote, bucket, NULL};
     const char *unreadable = answer_text(move, "read_trouble");
 
     move_report_problems(answer_at(move, "last"));
@@ -384,9 +398,7 @@ static int finish_catch_up(const struct run *r, const char *bucket,
     if (answer_bool(move, "caught_up")) {
         printf("%s: up to date\n", bucket);
         /* Only now, because the last pass may have restricted the bucket. */
-        return r->o->allows_wider || was_switched(r, bucket)
-                   ? 0
-                   : move_compare_public(&b, err);
+        return check_public(r, bucket, err);
     }
     if (answer_u64(move, "last.failed") + answer_u64(move, "last.different") >
         0) {
@@ -531,7 +543,7 @@ static const struct action {
 } actions[] = {
     {"start", begin_start, NULL},
     {"status", show_status, NULL},
-    {"switch", begin_last_pass, finish_switch},
+    {"switch", begin_switch, finish_switch},
     {"prove", begin_prove, finish_prove},
     {"end", begin_end, finish_end},
     {"cutover", begin_cutover, NULL},
@@ -699,6 +711,21 @@ int move_steps_keep_key(struct s3_client *client, const char *remote,
     return rc != 0 ? err_wrap(err, rc, "--keep-key") : 0;
 }
 
+/* A start that adds no bucket may only be meant to lower the rate. */
+static int check_space(const struct run *r, const struct buf *names,
+                       struct err *err)
+{
+    bool adds = false;
+
+    for (size_t at = 0; at < names->len;) {
+        const char *name = (const char *)names->data + at;
+        at += strlen(name) + 1;
+        adds |= find_move(&r->before, name) == nullptr;
+    }
+    return move_space_validate(r->client, r->remote, names,
+                               adds && !r->o->force, err);
+}
+
 static int run_action(struct run *r, const struct action *a,
                       char *const *buckets, int count, struct err *err)
 {
@@ -715,7 +742,7 @@ static int run_action(struct run *r, const struct action *a,
         rc = find_names(r, a->begin == begin_start, &names, err);
     }
     if (rc == 0 && a->begin == begin_start) {
-        move_space_warn(r->client, r->remote, &names);
+        rc = check_space(r, &names, err);
     }
     if (rc == 0 && r->o->keep_key) {
         rc = move_steps_keep_key(r->client, r->remote, err);
@@ -782,11 +809,8 @@ int move_steps_users(const struct move_options *o, struct s3_client *client,
                                            .source = o->source,
                                            .check = o->check,
                                            .force = o->force,
-                                           .skip_removed = o->skip_removed,
                                            .root_keys = o->root_keys,
-                                           .policies = o->policies,
                                            .allows_wider = o->allows_wider,
-                                           .skips_shut_out = o->resumes,
                                            .json = o->common.json};
     bool whole = true;
     int rc = move_users(&how, client, &whole, err);
@@ -794,10 +818,25 @@ int move_steps_users(const struct move_options *o, struct s3_client *client,
     return require_whole(rc, whole, err);
 }
 
-int move_steps_buckets(struct s3_client *client, const char *remote,
-                       struct buf *out, struct err *err)
+int move_steps_validate_all(struct s3_client *client, const char *remote,
+                            struct err *err)
 {
-    const struct run r = {.client = client, .remote = remote};
+    [[gnu::cleanup(buf_free)]] struct buf names = {};
+    struct run r = {
+        .o = &(struct move_options){}, .client = client, .remote = remote};
+    int rc = read_moves_with_ended(&r, err);
 
-    return find_names(&r, true, out, err);
+    if (rc == 0) {
+        rc = find_names(&r, true, &names, err);
+    }
+    for (size_t at = 0; rc == 0 && at < names.len;) {
+        const char *name = (const char *)names.data + at;
+        at += strlen(name) + 1;
+        if (check_ended(&r, name, err) != 0) {
+            rc = err_wrap(err, ERR_PRECONDITION, "%s", name);
+        }
+    }
+    answer_free(&r.before);
+    return rc == 0 ? move_space_validate(client, remote, &names, true, err)
+                   : rc;
 }

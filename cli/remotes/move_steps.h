@@ -10,14 +10,11 @@
 
 #include "cli/frame/cli.h"
 
-struct buf;
-
 /* cmd_move.c explains the options. */
 struct move_options {
     struct cli_options common;
     char *users, *source, *key, *proofs, *rate, *remote_ca;
-    bool force, bytes, check, keep_key, frozen, rules, root_keys, skip_removed;
-    bool no_events, allows_wider, policies;
+    bool force, bytes, check, keep_key, frozen, rules, root_keys, allows_wider;
     /* These two are no options of the command line. */
     char rate_bytes[24]; /* @rate as a number, or "" */
     bool resumes;        /* the step is one of move_all.h */
@@ -39,9 +36,9 @@ int move_steps_users(const struct move_options *o, struct s3_client *client,
 /* Makes the key of @remote a root key of this store. */
 int move_steps_keep_key(struct s3_client *client, const char *remote,
                         struct err *err);
-/* Appends the name of each bucket at @remote, and a NUL. Returns ERR_NOT_FOUND
- * if it has none. */
-int move_steps_buckets(struct s3_client *client, const char *remote,
-                       struct buf *out, struct err *err);
+/* Fails if a start of all buckets at @remote would find too little space, or
+ * skip one whose move has ended. It changes nothing. */
+[[nodiscard]] int move_steps_validate_all(struct s3_client *client,
+                                          const char *remote, struct err *err);
 
 #endif

@@ -131,7 +131,7 @@ static int policy_of(const struct mover *m, enum minio_file mappings,
     return rc;
 }
 
-/* A disabled group is not moved, and MinIO allows its members nothing. */
+/* A group that was not moved may have restricted its members. */
 static int judge_groups(const struct mover *m, const char *user,
                         struct err *err)
 {
@@ -350,7 +350,7 @@ static int read_users(struct mover *m, struct err *err)
 {
     int rc = answer_ask(m->to, "GET", "/-/users", NULL, &m->user_list, err);
 
-    if (rc != ERR_DENIED) {
+    if (rc != ERR_DENIED || !m->o->check) {
         return rc;
     }
     warnings_print(
@@ -387,17 +387,17 @@ static int read_store(struct mover *m, struct err *err)
 }
 
 /* "source" is always sent, so that a server without imports refuses the request
- * instead of creating an account. */
+ * instead of creating an account. "removed" is for a server of 0.8.0. */
 static void write_item(const struct mover *m, const struct item *item,
                        const char *policy, struct buf *body)
 {
     struct json_writer w = json_write_start(body);
 
-    cli_write_texts(&w, STRINGS("source", m->source, "name", item->name, "user",
-                                item->user, "policy", policy, "secret_key",
-                                minio_export_text(item->node, "secretKey"),
-                                "expires", expiry_of(item->node), "removed",
-                                m->o->skip_removed ? "skip" : NULL));
+    cli_write_texts(
+        &w, STRINGS("source", m->source, "name", item->name, "user", item->user,
+                    "policy", policy, "secret_key",
+                    minio_export_text(item->node, "secretKey"), "expires",
+                    expiry_of(item->node), "removed", "skip"));
     if (item->file == MINIO_USERS && item->node != NULL) {
         json_write_array(&w, "groups");
         for (const struct name_entry *g =
@@ -469,31 +469,11 @@ static void find_rights_in_minio(const struct mover *m, const struct item *item,
 static int compare_rights(const struct mover *m, const struct item *item,
                           const char *rights, struct err *err)
 {
-    const char *kind = kinds[item->file];
-    struct buf here = {0}, minio = {0}, words = {0};
-    enum move_rights outcome;
-    int rc = 0;
+    [[gnu::cleanup(buf_free)]] struct buf minio = {};
 
-    buf_str(&here, rights);
     find_rights_in_minio(m, item, &minio);
-    outcome =
-        move_policies_compare(&here, &minio, item->file == MINIO_USERS, &words);
-    if (outcome == MOVE_RIGHTS_MORE && !m->o->allows_wider) {
-        rc = err_set(err, ERR_EXISTS,
-                     "the %s was made here, and has more rights: %.180s; "
-                     "remove the %s and import again, or add "
-                     "--allow-wider-access",
-                     kind, (const char *)words.data, kind);
-    } else if (outcome != MOVE_RIGHTS_SAME) {
-        move_report_warning("the %s %s was made here, and keeps %s rights: %s",
-                            kind, item->name,
-                            outcome == MOVE_RIGHTS_MORE ? "more" : "fewer",
-                            (const char *)words.data);
-    }
-    buf_free(&words);
-    buf_free(&minio);
-    buf_free(&here);
-    return rc;
+    return move_policies_validate(m->o, kinds[item->file], item->name, rights,
+                                  &minio, err);
 }
 
 /* Returns NULL unless @item is a key whose label @name can be kept. */
@@ -507,6 +487,13 @@ static const char *label_of(const struct item *item, const char *name)
                : NULL;
 }
 
+static bool has_user(const struct mover *m, const char *name)
+{
+    return name_index_find(&m->users_here, name) != nullptr ||
+           name_index_find(&m->made_here, name) != nullptr ||
+           name_index_find(&m->keys_here, name) != nullptr;
+}
+
 static int send_item(const struct mover *m, const struct item *item,
                      const struct rights *rights, struct outcome *o)
 {
@@ -517,9 +504,10 @@ static int send_item(const struct mover *m, const struct item *item,
     struct buf body = {0};
     int rc;
 
-    /* There may be very many. But only the store knows root's names. */
-    if (is_new_key &&
-        (revokes || (m->o->check && !item->of_root && !m->o->skip_removed))) {
+    /* There may be very many. But only the store knows root's names, and which
+     * keys were removed from a user that it has. */
+    if (is_new_key && (revokes || (m->o->check && !item->of_root &&
+                                   !has_user(m, item->user)))) {
         o->changed = o->created = !revokes;
         return 0;
     }
@@ -640,16 +628,6 @@ static bool shows_outcome(const struct mover *m, const struct outcome *o)
     return m->o->json || (o->changed && o->dropped) || summary_shows(kind);
 }
 
-static void warn_of_return(const struct mover *m, const struct item *item)
-{
-    /* The server has accepted this name before, so it is safe to print. */
-    warnings_print(
-        "the %s %s was removed here, and %s", kinds[item->file], item->name,
-        m->o->check ? "an import without --skip-removed brings it back"
-                    : "is back now; if that is wrong, remove it again, and "
-                      "add --skip-removed to later imports");
-}
-
 /* Returns true if the item is good (struct mover). */
 static bool move_item(struct mover *m, const struct item *item)
 {
@@ -663,7 +641,7 @@ static bool move_item(struct mover *m, const struct item *item)
                                             : "because it is disabled");
         return false;
     }
-    if (m->o->skips_shut_out && item->file != MINIO_GROUPS &&
+    if (item->file != MINIO_GROUPS &&
         is_shut_out(m, item->file == MINIO_KEYS ? item->user : item->name)) {
         revoke_item(m, item,
                     item->file == MINIO_KEYS
@@ -688,16 +666,13 @@ static bool move_item(struct mover *m, const struct item *item)
         refuse_item(m, item, &o.err);
         return false;
     }
-    if (o.removed && !o.created) {
+    if (o.removed) {
         print_item(m, item, "left out", ", ", "because it was removed here");
         if (item->file == MINIO_USERS) {
             name_index_add(&m->skipped,
                            (struct name_entry){item->name, item->node, 0});
         }
         return false;
-    }
-    if (o.removed) {
-        warn_of_return(m, item);
     }
     if (shows_outcome(m, &o)) {
         print_item(m, item, state_of(&o, m->o->check), ", ", note_of(&o));
@@ -837,7 +812,8 @@ static void move_all(struct mover *m)
     free(move_each(m, MINIO_KEYS));
     if (!m->interrupted) {
         m->whole &= move_policies_import(
-            m->o, minio_export_file(&m->from, MINIO_POLICIES), m->to);
+            m->o, m->source, minio_export_file(&m->from, MINIO_POLICIES),
+            m->to);
     }
     warn_of_unknown_expiry(m);
     warn_of_users_only_here(m);

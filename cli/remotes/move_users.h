@@ -20,13 +20,8 @@ struct move_users_options {
     const char *source; /* tells several MinIOs apart; NULL: find out */
     bool check;         /* change nothing */
     bool force;         /* it is the same MinIO, even if all users are new */
-    bool skip_removed; /* leave out the users and keys that were removed here */
-    bool root_keys;    /* also import the service accounts of root */
-    bool allows_wider; /* accept who has more rights here, and was made here */
-    bool policies;     /* also create the named policies */
-    /* It is no failure to leave out a member of a disabled group, or a key of a
-     * user who is disabled or such a member. MinIO allows them nothing. */
-    bool skips_shut_out;
+    bool root_keys;     /* also import the service accounts of root */
+    bool allows_wider;  /* accept who has more rights here, and was made here */
     bool json;
 };
 

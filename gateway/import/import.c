@@ -1,11 +1,13 @@
 #include "gateway/import/import.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "gateway/access/iam_call.h"
@@ -14,6 +16,7 @@
 #include "gateway/http/request.h"
 #include "gateway/import/import_item.h"
 #include "policy/iam_check.h"
+#include "store/identity/declared_keys.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 #define SOURCE_MAX 64 /* like other names */
@@ -42,7 +45,6 @@ static int read_item(struct import_item *item, const struct kind *kind,
     item->secret_key = admin_member_text(r, "secret_key", "");
     item->user = admin_member_text(r, "user", "");
     item->expires = admin_member_text(r, "expires", "");
-    item->if_removed = admin_member_text(r, "removed", "");
     item->groups = admin_member(r, "groups");
     if (item->name[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT, "name: is missing");
@@ -53,9 +55,6 @@ static int read_item(struct import_item *item, const struct kind *kind,
             err, ERR_BAD_INPUT,
             "source: must have up to %d letters, digits and any of _+=,.@-",
             SOURCE_MAX);
-    }
-    if (item->if_removed[0] != '\0' && strcmp(item->if_removed, "skip") != 0) {
-        return err_set(err, ERR_BAD_INPUT, "removed: must be skip");
     }
     if (kind->has_secret && !item->revoked && item->secret_key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT, "secret_key: is missing");
@@ -81,17 +80,32 @@ void import_digest(struct import_item *item)
     buf_free(&rights);
 }
 
-bool import_skips(const struct import_item *item)
-{
-    return item->was_removed && item->if_removed[0] != '\0';
-}
-
 static int require(struct request *r, const char *right, struct err *err)
 {
     return s3_may_administer(r, right)
                ? 0
                : err_set(err, ERR_DENIED, "this import needs the right %s",
                          right);
+}
+
+/* The note has a name of its own, because a file may declare the key too. */
+static int import_with_secret(struct import_item *item, const struct kind *kind,
+                              struct err *err)
+{
+    struct store *store = item->r->store;
+    char *name = mem_printf("imported\n%s", item->name);
+    enum declared_key note = DECLARED_KEY_UNNOTED;
+    int rc = declared_keys_find(store, name, item->secret_key, &note, err);
+
+    item->has_new_secret = note != DECLARED_KEY_NOTED;
+    if (rc == 0) {
+        rc = kind->import(item, err);
+    }
+    if (rc == 0 && item->has_new_secret && !item->check && !item->was_removed) {
+        rc = declared_keys_note(store, name, item->secret_key, err);
+    }
+    free(name);
+    return rc;
 }
 
 static int import_as(struct request *r, const struct kind *kind,
@@ -119,7 +133,9 @@ static int import_as(struct request *r, const struct kind *kind,
         return rc;
     }
     import_digest(&item);
-    rc = kind->import(&item, err);
+    rc = kind->has_secret && !item.revoked
+             ? import_with_secret(&item, kind, err)
+             : kind->import(&item, err);
     json_write_text(r->json, "change", changes[item.change]);
     if (item.was_removed) {
         json_write_bool(r->json, "removed", true);

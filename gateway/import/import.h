@@ -1,18 +1,18 @@
 /* import.h: brings one policy, group, user or access key from MinIO's export
  * into root's account, for POST /-/users?import (docs/openapi.yaml).
  *
- * An import marks what it creates, with a digest of the rights that it gave. A
- * later import replaces those rights only if MinIO has changed them, and
- * enables only what an import has disabled. So restrictions that were made here
- * stay. A secret always becomes MinIO's, because a digest would expose it to
- * guessing.
+ * An import owns what it has made, and marks that with a digest of the rights
+ * that it gave. A later import replaces those rights whole, or the secret, only
+ * if MinIO has changed them. It enables only what an import has disabled, and
+ * creates no user, key or policy that was removed here. So a repeated import
+ * undoes no restriction.
  *
  * Only root imports the service accounts of MinIO's root, as keys of its own.
  *
  * What has no mark keeps its rights, and is only compared. Another secret is an
  * error, and so is any difference in a key, or in an account, which releases up
- * to 0.4.0 made of users. For a user or group, the caller gets the policies and
- * compares them, because only it knows all that MinIO allows.
+ * to 0.4.0 made of users. For a user, group or policy, the caller gets the
+ * documents and compares them, because only it knows all that MinIO allows.
  *
  * Threads: as request.h; on a worker.
  */

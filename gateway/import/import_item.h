@@ -30,19 +30,17 @@ struct import_item {
     bool of_root; /* the key is to be root's, and @user is MinIO's root */
     bool revoked; /* it must not work here */
     bool check;   /* only find out what would change */
-    const char *if_removed; /* "skip": leave out what was removed here */
+    bool has_new_secret; /* the last import brought another one */
     /* What the caller does about a user or group that no import has made: NULL,
      * or it compares the rights, or also "accept"s wider ones. */
     const char *compare;
-    bool was_removed;                         /* a result */
+    bool was_removed;                         /* so it is left out */
     char digest[2 * IMPORT_DIGEST_BYTES + 1]; /* of policy, groups and expiry */
     enum import_change change;                /* the result */
 };
 
 /* Sets item->digest. */
 void import_digest(struct import_item *item);
-/* Returns true if the item was removed here, and is to stay so. */
-bool import_skips(const struct import_item *item);
 
 /* import_user.c */
 int import_group(struct import_item *item, struct err *err);

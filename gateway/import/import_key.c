@@ -137,7 +137,7 @@ static int create(struct import_item *item, struct err *err)
         rc = removed_imports_has_key(item->r, user.row, item->name,
                                      &item->was_removed, err);
     }
-    if (import_skips(item)) {
+    if (item->was_removed) {
         return rc;
     }
     item->change = IMPORT_CREATED;
@@ -164,6 +164,7 @@ static int update(struct import_item *item, struct user_key *key,
     bool same_secret;
     int rc = import_compare_secret(item, key, &same_secret, err);
 
+    same_secret |= !item->has_new_secret;
     if (rc != 0 || (same_secret && same_terms && !gains_labels)) {
         return rc;
     }
@@ -250,7 +251,7 @@ static int compare_unmarked(const struct import_item *item,
     }
     return err_set(err, ERR_EXISTS,
                    "the key here differs from MinIO's, and is not marked as "
-                   "imported; remove it, and import again");
+                   "imported; make both equal, or remove one of them");
 }
 
 /* @key is an imported key of root. */

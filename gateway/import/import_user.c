@@ -416,7 +416,8 @@ static int put_user(struct entity *user, const struct main_key *own,
     bool is_new =
         iam_list_find(&user->record.about, IAM_IMPORTED_RIGHTS) == NULL;
     bool needs_key = is_new && !own->exists;
-    bool needs_secret = own->exists && !own->same_secret;
+    bool needs_secret =
+        own->exists && !own->same_secret && item->has_new_secret;
     int rc = 0;
 
     if (is_current(user) && !needs_secret) {
@@ -534,7 +535,7 @@ static int import_onto(struct import_item *item, const char *row,
         rc = removed_imports_has_user(item->r, user.row, &item->was_removed,
                                       err);
     }
-    if (rc != 0 || import_skips(item)) {
+    if (rc != 0 || item->was_removed) {
         goto out;
     }
     if (item->revoked && is_of_source(&user)) {

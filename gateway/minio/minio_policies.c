@@ -17,6 +17,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/policy_door.h"
+#include "gateway/access/users/account_life.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
@@ -358,8 +359,7 @@ int minio_remove_policy(struct minio_call *c, struct err *err)
         return ERR_BAD_INPUT;
     }
     if (rc == 0) {
-        COMMAND(&c->r->command, USER_REMOVE, .name = bytes_of(row));
-        rc = identities_propose(c->r, err);
+        rc = account_life_remove(c->r, row, err);
     }
     if (rc == ERR_NOT_FOUND && dialect_is_minio(c->r) && !may_stay &&
         built_in(name) == NULL) {

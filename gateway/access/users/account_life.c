@@ -139,7 +139,8 @@ int account_life_remove(struct request *r, const char *row, struct err *err)
         rc = mentions_follow(r, &(struct mentioned){row, record.path}, NULL,
                              err);
     }
-    if (rc == 0 && iam_list_find(&record.about, IAM_IMPORTED) != NULL) {
+    if (rc == 0 && (iam_list_find(&record.about, IAM_IMPORTED) != NULL ||
+                    iam_list_find(&record.about, IMPORTED_POLICY) != NULL)) {
         rc = removed_imports_note_user(r, row, err);
     }
     if (rc == 0) {

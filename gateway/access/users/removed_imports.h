@@ -1,6 +1,6 @@
-/* removed_imports.h: remembers which imported users and keys were removed here,
- * so that a later import (gateway/import/import.h) does not bring them back
- * unnoticed.
+/* removed_imports.h: remembers which imported users, policies and keys were
+ * removed here, so that a later import (gateway/import/import.h) does not bring
+ * them back.
  *
  * The ledger of revocations (meta/tables/users/revocation.h) has the removal of
  * a key. But an import removes keys too, and the fact about a user cannot be
@@ -18,7 +18,11 @@
 struct err;
 struct request;
 
-/* Call it before the imported user @row is removed. */
+/* A named policy that an import owns has this setting, with the source and the
+ * digest. IAM_IMPORTED would make it look like an imported user. */
+#define IMPORTED_POLICY "imported-policy"
+
+/* Call it before the imported user or policy @row is removed. */
 int removed_imports_note_user(struct request *r, const char *row,
                               struct err *err);
 /* Call it after an import has removed the key @key of the user @row. */

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "client/credentials.h"
+#include "gateway/access/users/removed_imports.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/admin_input.h"
@@ -17,6 +18,7 @@
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/buckets/meta_record.h"
+#include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_names.h"
 #include "store/identity/access.h"
@@ -160,8 +162,19 @@ static int add_key_of(struct request *r, const struct meta_remote *remote,
 {
     char secret[META_SECRET_KEY_MAX + 1];
     struct user_key key = {.inactive = false};
-    int rc = remote_secret(r->store, remote, secret, err);
+    bool was_removed = false;
+    int rc = removed_imports_has_key(r, META_ROOT_USER, remote->access_key,
+                                     &was_removed, err);
 
+    if (rc == 0 && was_removed) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the access key %s was removed here; leave out this "
+                       "option, or add the key with godwit key add",
+                       remote->access_key);
+    }
+    if (rc == 0) {
+        rc = remote_secret(r->store, remote, secret, err);
+    }
     if (rc == 0) {
         rc = user_keys_add(r, META_ROOT_USER, remote->access_key, secret, &key,
                            err);
@@ -197,51 +210,50 @@ static int keep_key(struct request *r, struct err *err)
     return admin_identity_error(r, rc, err);
 }
 
-/* MinIO ignores the ACL of an upload, so its applications may send one
- * unawares. The notices name no bucket, so that a command shows each once. */
-static void warn_of_public_acls(struct request *r,
-                                const struct access_bucket *b)
-{
-    if (dialect_is_minio(r)) {
-        return;
-    }
-    if (b->ownership == ACCESS_OWNER_ENFORCED) {
-        notices_add(r,
-                    "MinIO ignores the ACL public-read of an upload, but a "
-                    "bucket that has MinIO's policy refuses such an upload "
-                    "here; if your applications send that ACL, run the server "
-                    "under the name minio");
-    } else if ((b->block & (ACCESS_IGNORE_ACLS | ACCESS_BLOCK_ACLS)) == 0) {
-        notices_add(r,
-                    "MinIO ignores the ACL public-read of an upload, but here "
-                    "it makes the object public, or the upload is refused if "
-                    "its user may not do that; if your applications send that "
-                    "ACL, run the server under the name minio");
-    }
-}
-
-/* Words what the operator should know of the move that @m has started. */
-static void warn_of_start(struct request *r, const struct move_request *m)
+/* MinIO ignores the ACL of an upload, so its applications may send a public one
+ * unawares. A bucket that is in use here may rely on such ACLs. The notice
+ * names no bucket, so that a command shows it once. */
+static int ignore_public_acls(struct request *r, const struct move_request *m,
+                              struct err *err)
 {
     struct access_bucket *b = NULL;
-    struct err unread = {{0}};
-    struct move_state s;
+    bool is_empty = false;
+    int rc = access_bucket_read(r->store, m->bucket, &b, err);
 
-    if (move_get(r->store, m->bucket, &s, &unread) != 0 || s.switched_ms != 0 ||
-        access_bucket_read(r->store, m->bucket, &b, &unread) != 0) {
-        return;
+    if (rc == 0) {
+        rc = meta_bucket_is_empty(r->store->meta, m->bucket, &is_empty, err);
     }
-    if (b->tells && !s.no_events) {
-        notices_add(r,
-                    "%s: the bucket has event notifications here, so each old "
-                    "object raises an event when it is copied; to turn those "
-                    "events off, run godwit move start with --no-events",
-                    m->bucket);
+    if (rc != 0 || (b->block & (ACCESS_IGNORE_ACLS | ACCESS_BLOCK_ACLS)) != 0) {
+        access_bucket_free(b);
+        return rc;
     }
-    if (move_is_from_minio(r->store, m->remote, m->bucket)) {
-        warn_of_public_acls(r, b);
+    const bool refuses = b->ownership == ACCESS_OWNER_ENFORCED;
+    if (!refuses && is_empty && !acl_is_public(&b->acl)) {
+        rc = move_add_block(r->store, m->bucket, ACCESS_IGNORE_ACLS,
+                            err);
+    } else {
+        notices_add(
+            r,
+            "MinIO ignores the ACL public-read of an upload, but %s; if "
+            "your applications send that ACL, run the server under the "
+            "name minio",
+            refuses
+                ? "a bucket that has MinIO's policy refuses such an upload here"
+                : "a bucket that was in use here before obeys it");
     }
     access_bucket_free(b);
+    return rc;
+}
+
+static bool begins_move_from_minio(struct request *r,
+                                   const struct move_request *m)
+{
+    struct move_state s;
+
+    return m->verb == MOVE_DO_START &&
+           move_get(r->store, m->bucket, &s, &(struct err){}) ==
+               ERR_NOT_FOUND &&
+           move_is_from_minio(r->store, m->remote, m->bucket);
 }
 
 static int order_move(struct request *r, struct err *err)
@@ -253,7 +265,6 @@ static int order_move(struct request *r, struct err *err)
                              .left_out = admin_param(r, "left_out"),
                              .all_buckets = admin_boolean(r, "all"),
                              .copies_rules = admin_boolean(r, "rules"),
-                             .no_events = admin_boolean(r, "no_events"),
                              .remote = admin_param(r, "remote"),
                              .rate = admin_number(r, "rate"),
                              .actor = &actor};
@@ -264,9 +275,11 @@ static int order_move(struct request *r, struct err *err)
     }
     m.verb = (enum move_verb)place_of(r, "action", move_verbs, MOVE_VERBS);
     request_who(r, &actor);
-    rc = move_request(r->store, &m, err);
-    if (rc == 0 && m.verb == MOVE_DO_START) {
-        warn_of_start(r, &m);
+    rc = !dialect_is_minio(r) && begins_move_from_minio(r, &m)
+             ? ignore_public_acls(r, &m, err)
+             : 0;
+    if (rc == 0) {
+        rc = move_request(r->store, &m, err);
     }
     return admin_show_error(r, rc, err);
 }

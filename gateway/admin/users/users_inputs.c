@@ -77,9 +77,7 @@ ADMIN_INPUTS(AdminUserPut,
             OF_IMPORT),
         IN_TEXT("user", "The user of a key", OF_KEY),
         IN_TEXT("expires", "When a key expires", OF_KEY),
-        IN_TEXT("removed",
-            "With the value skip, what was removed here is not imported again",
-            OF_IMPORT),
+        IN_TEXT("removed", "", .retired = true),
         IN_TEXT("groups", "The groups of a user", .is_list = true,
             .with = "import=user")));
 

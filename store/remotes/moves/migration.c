@@ -7,7 +7,6 @@
 #include "client/http_endpoint.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/moves/meta_move.h"
-#include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/objects/tiering/away_remote.h"
 #include "store/remotes/links/link_remote.h"
@@ -48,22 +47,16 @@ static int read_record(struct store *store, const char *remote,
     return check_address(store, remote, out, err);
 }
 
-/* An empty bucket is left out, because a start that is interrupted can leave it
- * marked as moved, but without a move. */
 static int put_if_ended(struct store *store, const char *bucket,
                         struct json_writer *w, struct err *err)
 {
     struct move_state s;
-    bool is_empty = true;
     int rc = move_get(store, bucket, &s, err);
 
     if (rc == ERR_NOT_FOUND) {
-        rc = meta_bucket_is_empty(store->meta, bucket, &is_empty, err);
-    }
-    if (rc == 0 && !is_empty) {
         json_write_text(w, NULL, bucket);
     }
-    return rc == ERR_NO_BUCKET ? 0 : rc;
+    return rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
 int migration_describe(struct store *store, const char *remote,

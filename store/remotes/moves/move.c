@@ -379,7 +379,7 @@ static int apply_request(const struct asked *a, struct move_state *s,
         s->pass.due_ms = 0;
         s->rate = r->sets_rate ? r->rate : s->rate;
         s->copies_rules = s->copies_rules || r->copies_rules;
-        s->no_events = s->no_events || r->no_events;
+        s->no_events = true;
         /* Each start looks at these again, and names what is still left out. */
         move_lines_remove(s->left_out, MOVE_OF_GODWIT);
         move_lines_merge(s->left_out, r->left_out != NULL ? r->left_out : "");

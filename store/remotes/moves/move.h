@@ -73,6 +73,11 @@ int move_ask_godwit(struct store *store, const char *remote, const char *path,
 bool move_is_from_minio(struct store *store, const char *remote,
                         const char *bucket);
 
+/* Adds @flag, of enum access_block, to the bucket's public access block.
+ * Returns ERR_BUSY if another request has just changed that block. */
+[[nodiscard]] int move_add_block(struct store *store, const char *bucket,
+                                 unsigned flag, struct err *err);
+
 /* Both numbers count the bytes on the drives, including parity. */
 struct move_size {
     uint64_t needed_bytes; /* that the move of a bucket has yet to store */
@@ -111,7 +116,7 @@ struct move_request {
     /* For MOVE_DO_START: lines about settings that were not copied, or NULL. */
     const char *left_out;
     /* For MOVE_DO_START: see struct move_state. */
-    bool all_buckets, copies_rules, no_events;
+    bool all_buckets, copies_rules;
     const struct command_actor *actor;
 };
 /* Records an operator's request, which the jobs then carry out. A request to

@@ -10,6 +10,7 @@
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "store/identity/access.h"
+#include "store/remotes/moves/move.h"
 #include "store/remotes/moves/move_digest.h"
 #include "store/remotes/moves/move_freeze.h"
 #include "store/remotes/moves/move_page.h"
@@ -177,43 +178,42 @@ static void put_flag(struct buf *xml, const char *name, bool on)
     buf_printf(xml, "<%s>%s</%s>", name, on ? "true" : "false", name);
 }
 
-/* Adds RestrictPublicBuckets to the bucket's flags @block, which are not older
- * than the setting @read. The policy itself stays, because it may also deny. */
-static int restrict_bucket(const struct move_page *p, unsigned block,
-                           const struct buf *read, struct err *err)
+int move_add_block(struct store *store, const char *bucket, unsigned flag,
+                   struct err *err)
 {
+    [[gnu::cleanup(buf_free)]] struct buf read = {};
     struct buf xml = {0}, command = {};
+    int rc = meta_record_get(store->meta, bucket,
+                             (enum meta_record_kind)META_CONFIG_PUBLIC_ACCESS,
+                             &read, err);
+    unsigned block = read.len > 0 ? access_block_of((const char *)read.data, read.len) : 0;
 
-    if ((block & ACCESS_RESTRICT) != 0) {
-        return 0;
+    if (rc != 0 || (block & flag) != 0) {
+        return rc;
     }
+    block |= flag;
     buf_str(&xml, "<PublicAccessBlockConfiguration>");
     put_flag(&xml, "BlockPublicAcls", block & ACCESS_BLOCK_ACLS);
     put_flag(&xml, "IgnorePublicAcls", block & ACCESS_IGNORE_ACLS);
     put_flag(&xml, "BlockPublicPolicy", block & ACCESS_BLOCK_POLICY);
-    put_flag(&xml, "RestrictPublicBuckets", true);
+    put_flag(&xml, "RestrictPublicBuckets", block & ACCESS_RESTRICT);
     buf_str(&xml, "</PublicAccessBlockConfiguration>");
-    COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(p->bucket),
+    COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
             .kind = META_CONFIG_PUBLIC_ACCESS, .value = bytes_of_buf(&xml));
-    command_config_replaces(&command, bytes_of_buf(read));
+    command_config_replaces(&command, bytes_of_buf(&read));
     buf_free(&xml);
-    int rc = propose_and_free(p->store->meta, &command, err);
-
-    return rc == ERR_PRECONDITION ? ERR_BUSY : rc; /* until the next pass */
+    rc = propose_and_free(store->meta, &command, err);
+    return rc == ERR_PRECONDITION ? ERR_BUSY : rc;
 }
 
 static int guard_public_access(const struct move_page *p, uint64_t policy,
                                struct move_tally *t, struct err *err)
 {
     struct access_bucket *b = NULL;
-    [[gnu::cleanup(buf_free)]] struct buf read = {};
     bool revoked = false;
-    int rc = meta_record_get(p->store->meta, p->bucket,
-                             (enum meta_record_kind)META_CONFIG_PUBLIC_ACCESS,
-                             &read, err);
+    int rc = access_bucket_read(p->store, p->bucket, &b, err);
 
     CHECK(p->state->switched_ms == 0);
-    rc = rc == 0 ? access_bucket_read(p->store, p->bucket, &b, err) : rc;
     if (rc == 0 && b->policy_public) {
         rc = ask_revoked(p, policy, &revoked, err);
     }
@@ -225,7 +225,8 @@ static int guard_public_access(const struct move_page *p, uint64_t policy,
             "bucket's whole block, run aws --endpoint-url THIS_STORE s3api "
             "delete-public-access-block --bucket %s",
             p->bucket);
-        rc = restrict_bucket(p, b->block, &read, err);
+        /* The policy itself stays, because it may also deny. */
+        rc = move_add_block(p->store, p->bucket, ACCESS_RESTRICT, err);
     }
     access_bucket_free(b);
     return rc;

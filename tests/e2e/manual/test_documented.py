@@ -527,7 +527,7 @@ def test_links(machines, serve):
     assert "2 versions equal, 0 missing, 0 different" in m.run("MOVE.md", "godwit move prove")
     assert "2 versions equal" in m.run("MOVE.md", "godwit move verify")
     m.run("MOVE.md", "godwit move end")
-    m.sh(f"godwit move start old && mkdir nobody && for name in $(ls {ROOT}/tests/rig/access/minio-export); "
+    m.sh(f"godwit move start old --force && mkdir nobody && for name in $(ls {ROOT}/tests/rig/access/minio-export); "
          "do echo {} > nobody/$name; done")
     move_all = "godwit move all old --users iam-assets --root-keys"
     assert "the data is copied" in m.run("MOVE.md", move_all, {"iam-assets": "nobody"})

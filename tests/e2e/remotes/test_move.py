@@ -218,6 +218,7 @@ def test_only_what_the_old_store_has_deleted_during_this_move_is_removed(from_fa
     old.remove(first)
     own = move.s3.put_object(**PHOTOS, Key="a", Body=b"here")["VersionId"]
     old.put("a", b"there").id = "an id that S3 clients could not send"
+    move("start", "--force")
     move.look()
     move("switch")
     assert [(row[0], *row[6:7]) for row in contents(move.s3)] == [
@@ -835,7 +836,7 @@ def test_bad_requests_change_nothing(from_godwit):
         assert b"godwit move end" in move.new.cli("link", "add", "photos", name, check=False).stderr
     move("end", "--force")
     move.new.cli("link", "add", "photos", "twin")
-    move("start")
+    move("start", "--force")
     move.wait(lambda state: "remove the replication link" in str(state))
     move.new.cli("link", "rm", "photos")
     assert "from old" in refusal("prove", "other", "photos")

@@ -166,7 +166,7 @@ def test_it_stops_at_a_failure_and_says_what_to_do(old, move):
     old.remove(secret)
     assert "the data is copied" in move_all(move)
     move("end", "--force")
-    assert "photos was moved in before" in move_all(move, ok=False)
+    assert "photos: skipped, because it was moved in before" in move_all(move, ok=False)
 
 
 def test_it_waits_for_a_late_count_and_reads_the_bytes_once(old, move):

@@ -129,4 +129,23 @@ def test_a_further_start_of_all_buckets_leaves_an_ended_one_alone(make_server, t
     assert move.new.raw().request("GET", path="/photos", query={"policy": ""}).status == 404
     assert done.returncode == 1 and "photos: skipped" in done.stderr and "later: started" in done.stdout
     assert move.state() is None
-    assert "photos: the bucket was moved in before" in move("start") and move.state() is not None
+    move.s3.delete_object(Bucket="photos", Key="a")
+    assert "it was moved in before" in move("start", ok=False) and move.state() is None
+    assert "photos: started" in move("start", "--force")
+
+
+@pytest.mark.parametrize("relay", [False, True])
+def test_a_remote_gets_the_region_that_its_store_names(make_server, tmp, relay):
+    """The relay refuses every other region, and names its own only in the error's document, as Garage does."""
+    def answer(request):
+        if "/eu-west-1/" in request.headers.get("Authorization", "/eu-west-1/"):
+            return None
+        return 400, b"<Error><Code>AuthorizationHeaderMalformed</Code><Region>eu-west-1</Region></Error>"
+
+    old = make_server("--region", "eu-west-1")
+    old.cli("mb", "s3://photos", "--region", "eu-west-1")
+    with disguises.Plain(old.port) as front:
+        front.answer = answer
+        move = Move(make_server(), front.url if relay else old.endpoint, old.credentials, tmp)
+        assert json.loads(move.new.cli("remote", "ls", "--json").stdout)["remotes"][0]["region"] == "eu-west-1"
+        assert "photos: started" in move("start")

@@ -49,17 +49,10 @@ def heard(move):
     hook.stop()
 
 
-def test_the_start_warns_of_events_for_old_objects(move, heard):
-    assert "--no-events" in move("start")
-    eventually(lambda: heard() == ["old"], timeout=120)
-
-
-def test_only_the_writes_of_clients_raise_events_with_no_events(old, move, heard):
+def test_only_the_writes_of_clients_raise_events(old, move, heard):
     old.put("parts", b"123456", parts=2)
     old.put("hidden", None)
     gone = old.put("gone", b"1")
-    assert "--no-events is not an option of move status" in move("status", "--no-events", ok=False)
-    assert "--no-events" not in move("start", "--no-events")
     move.look()
     old.remove(gone)
     old.versions["old"][0].tags = {"a": "b"}
@@ -72,7 +65,7 @@ def test_only_the_writes_of_clients_raise_events_with_no_events(old, move, heard
     assert heard() == ["new"]
 
 
-def test_the_start_warns_if_the_data_will_not_fit(old, move):
+def test_the_start_needs_force_if_the_data_will_not_fit(old, move):
     def needed():
         reply = move.new.raw().request("GET", path="/-/moves/source",
                                        query={"remote": "old", "bucket": "photos", "space": "true"})
@@ -83,13 +76,14 @@ def test_the_start_warns_if_the_data_will_not_fit(old, move):
     assert needed() == 18  # with the parity of 4+2
     old.admin["datausageinfo"] = {"lastUpdate": "2025-01-20T00:00:00Z",
                                   "bucketsUsageInfo": {"photos": {"size": 1 << 50}}}
-    assert "it cannot finish until you free space" in move("start")
+    assert "it cannot finish until you free space" in move("start", ok=False) and move.state() is None
+    assert "it cannot finish until you free space" in move("start", "--force")
     assert "space" not in move("start")  # the catalogue knows better by now
 
 
 def test_notifications_that_both_stores_have_are_compared(old, move, heard):
     old.documents["notification"] = move.new.raw().request("GET", "photos", query={"notification": ""}).body.decode()
-    assert "notifications" not in move("start", "--no-events")
+    assert "notifications" not in move("start")
     old.documents["notification"] = old.documents["notification"].replace("ObjectTagging", "ObjectAcl")
     assert "the bucket here has its own, which differ" in move("start", "--force", ok=False)
 
@@ -104,15 +98,17 @@ PUBLIC = json.dumps(policy(("Allow", "s3:GetObject", ("Principal", "*"))))
 
 
 @pytest.mark.parametrize("setting", ["policy", pytest.param("ACL", marks=pytest.mark.slow)])
-def test_a_bucket_that_is_public_only_here_stops_the_cut_over(move, setting):
+def test_a_bucket_that_is_public_only_here_stops_each_step(move, setting):
     if setting == "policy":
         move.s3.put_bucket_policy(**PHOTOS, Policy=PUBLIC)
     else:
         move.s3.put_bucket_acl(**PHOTOS, ACL="public-read")
     difference = f"the bucket's {setting} makes it public here, but it is private in the old store"
-    assert difference in move("start")
+    assert difference in move("start", ok=False) and move.state() is None
+    move("start", "--allow-wider-access")
     move.look()
-    assert f"godwit move: photos: {difference}" in move("cutover", "--frozen", ok=False)
+    for step in ("cutover", "--frozen"), ("switch",), ("switch", "--force"):
+        assert f"godwit move: photos: {difference}" in move(*step, ok=False)
     assert move.state()["switched_ms"] == 0
     assert "has every write" in move("cutover", "--frozen", "--allow-wider-access")
 
@@ -130,7 +126,7 @@ def test_a_part_that_is_public_only_here_stops_the_cut_over(old, move):
 def test_a_public_acl_needs_a_public_acl_in_the_old_store(old, move):
     old.documents["policy"] = PUBLIC.replace("/*", "/open/*")
     move.s3.put_bucket_acl(**PHOTOS, ACL="public-read")
-    move.new.cli("move", "start", "old", check=False)
+    move.new.cli("move", "start", "old", "--allow-wider-access", check=False)
     move.look()
     assert "the bucket's ACL makes it public here" in move("cutover", "--frozen", ok=False)
 
@@ -140,8 +136,8 @@ def test_an_error_is_no_evidence_that_the_bucket_is_private(move):
         def answer(self, request):
             return disguises.error(400, "InvalidRequest") if "policyStatus" in request.query else None
 
-    move.s3.put_bucket_policy(**PHOTOS, Policy=PUBLIC)
     move.look()
+    move.s3.put_bucket_policy(**PHOTOS, Policy=PUBLIC)
     with Fails(move.new.port) as proxy:
         said = move("cutover", "--frozen", "--endpoint", proxy.url, ok=False)
     assert "godwit move: photos: it is not known whether the bucket is public here" in said
@@ -238,7 +234,7 @@ def test_who_was_made_here_with_more_rights_stops_the_import(users, mappings, ki
 def test_what_was_made_here_as_in_minio_passes_and_takes_members(users):
     users.files["users"]["bob"] = {"status": "enabled", "secretKey": "secret-of-bob"}
     users.files["groups"]["staff"]["members"].append("bob")
-    assert "warning" not in users("--policies") and users.may_delete("bob")
+    assert "warning" not in users() and users.may_delete("bob")
     users.files["groups"]["staff"]["members"].remove("bob")
     assert "warning" not in users() and not users.may_delete("bob")
 
@@ -247,20 +243,39 @@ def test_what_was_made_here_as_in_minio_passes_and_takes_members(users):
     del users.files["svcaccts"]["LAPTOP"]["expiration"]
     said = users()
     for warning in ("the user app was made here, and keeps fewer rights", "such as former",
-                    "the policy app differs", "does not say when 1 of its service accounts expire"):
+                    "the policy app was made here, and keeps fewer rights", "does not say when 1 of its service accounts expire"):
         assert warning in said
     assert len(users.mc("GET", "info-canned-policy", name="app")["Statement"]) == 2
 
 
 def test_named_policies_are_created(users):
     users.files["policies"]["odd"] = policy(("Allow", "s3:GetObject", ("NotAction", ["s3:PutObject"])))
-    assert "cannot be attached to new users: keep\n" in users()
-    assert "policy keep: missing" in users("--policies", "--check", status=1)
-    said = users("--policies")
+    assert "policy keep: missing" in users("--check", status=1)
+    said = users()
     assert "policy keep: moved" in said and "the policy odd cannot be created here" in said
     assert users.mc("GET", "info-canned-policy", name="keep") == users.files["policies"]["keep"]
     users.mc("POST", "idp/builtin/policy/attach", {"policies": ["keep"], "user": "app"})
     assert not users.may_delete("app")
+
+
+def test_an_import_owns_the_policies_that_it_has_made(users):
+    def keep():
+        return users.mc("GET", "info-canned-policy", name="keep")
+
+    users()
+    edited = policy(("Deny", "s3:*"))
+    users.mc("PUT", "add-canned-policy", edited, name="keep")
+    assert "keep" not in users() and keep() == edited
+    users.files["policies"]["keep"] = policy(("Deny", "s3:PutObject"))
+    assert "policy keep: updated" in users() and keep() == users.files["policies"]["keep"]
+    users.mc("DELETE", "remove-canned-policy", name="keep")
+    assert "policy keep: left out" in users() and "keep" not in users.mc("GET", "list-canned-policies")
+
+
+def test_a_wider_policy_that_was_made_here_stops_the_import(users):
+    users.mc("PUT", "add-canned-policy", policy(("Allow", "s3:*")), name="keep")
+    assert "policy keep: not moved: the policy was made here, and has more rights" in users(status=1)
+    assert "the policy keep was made here, and keeps more rights" in users("--allow-wider-access")
 
 
 def test_a_key_keeps_its_labels_and_is_revoked_although_they_were_edited(users):
@@ -305,8 +320,22 @@ def test_a_refused_start_copies_no_setting_from_another_remote(old, move):
     assert anonymous_status(move, "old") == 403
 
 
-def test_the_start_warns_when_it_suspends_versioning(old, move):
+def test_only_force_suspends_versioning(old, move):
     move.s3.put_bucket_versioning(**PHOTOS, VersioningConfiguration={"Status": "Enabled"})
     old.documents["versioning"] = "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>"
-    assert "versioning is now suspended" in move("start")
-    assert "versioning is now suspended" not in move("start", "--force")
+    assert "versioning stays on" in move("start") and move.s3.get_bucket_versioning(**PHOTOS)["Status"] == "Enabled"
+    move("start", "--force")
+    assert move.s3.get_bucket_versioning(**PHOTOS)["Status"] == "Suspended"
+
+
+def test_a_bucket_from_minio_ignores_the_public_acl_of_an_upload(move):
+    assert "public-read" not in move("start")
+    move.s3.put_object(**PHOTOS, Key="mine", Body=b"1", ACL="public-read")
+    assert anonymous_status(move, "mine") == 403
+
+
+def test_a_kept_key_that_was_removed_stays_removed(old, move):
+    move("start", "--keep-key")
+    move.new.cli("key", "rm", old.credentials[0])
+    assert "was removed here" in move("start", "--keep-key", ok=False)
+    assert old.credentials[0] not in move.new.cli("key", "ls", "root", text=True).stdout

@@ -98,7 +98,7 @@ def test_detaching_a_part_leaves_the_import_of_the_others(store, tmp_path):
 def test_a_script_attaches_again_and_one_detach_takes_both_away(store, tmp_path):
     export = {"users": {"ann": "write"}, "groups": {"readers": "read"}}
     move(store, tmp_path, **export)
-    assert store.root.refusal("DELETE", "remove-canned-policy", name="write")[0] == 404
+    assert store.root.refusal("DELETE", "remove-canned-policy", name="write") == (400, "XMinioIAMPolicyInUse")
     store.root("PUT", "add-canned-policy", POLICIES["write"], name="write")
     store.root("POST", "idp/builtin/policy/attach", {"policies": ["write"], "user": "ann"})
     assert shown(store, "ann") == "write" and can(store, "ann") == [True, True]
@@ -139,7 +139,7 @@ def test_a_created_policy_replaces_the_part_of_its_name_for_all_holders(store, t
     for document, expected in (POLICIES["read"], ["both"]), (POLICIES["write"], ["member", "fay", "both"]), (POLICIES["read"], ["both"]):
         create(store, "wide", document)
         assert writers() == expected
-        assert set(move(store, tmp_path, **export).values()) == {"here already"}
+        assert set(move(store, tmp_path, "--allow-wider-access", **export).values()) == {"here already"}
         assert writers() == expected and shown(store, "fenced") == "wide,fence"
     assert attach(store, "wide", user="fay").status == 200 and can(store, "fay") == [True, False]
     assert b"AlreadyApplied" in attach(store, "wide", user="fay").body
@@ -187,7 +187,6 @@ def test_creating_the_same_policy_changes_no_part_and_the_parts_keep_it_in_use(s
              "idle": policy({"Effect": "Allow", "Action": ["admin:ServerInfo"]})}
     move(store, tmp_path, users={"kept": ",".join(parts)}, policies=parts)
     before = inline_policies(store)["kept"]
-    assert b"until they are detached" in store.root.send("DELETE", "remove-canned-policy", name="all").body
     for name, document in parts.items():
         create(store, name, document)
         assert store.root.refusal("DELETE", "remove-canned-policy", name=name) == (400, "XMinioIAMPolicyInUse")
@@ -199,7 +198,7 @@ def test_creating_the_same_policy_changes_no_part_and_the_parts_keep_it_in_use(s
 
 def test_a_policy_from_before_the_import_replaces_only_a_part_that_it_covers(store, tmp_path):
     create(store, "early", POLICIES["read"])
-    move(store, tmp_path, users={"late": "early"}, policies={"early": POLICIES["write"]})
+    move(store, tmp_path, "--allow-wider-access", users={"late": "early"}, policies={"early": POLICIES["write"]})
     assert attach(store, "early", user="late").status == 200 and can(store, "late") == [True, True]
     create(store, "early", POLICIES["read"])
     assert can(store, "late") == [True, False]

@@ -60,12 +60,12 @@ def move(server, folder, *words, status=1):
     """What it says of each group, user and key."""
     done = server.cli("move", "--users", folder, *words, check=False)
     assert done.returncode == status, done.stdout + done.stderr
-    return dict(line[6:].split(": ", 1) for line in done.stdout.decode().splitlines())
+    return dict(line[6:].split(": ", 1) for line in done.stdout.decode().splitlines() if not line.startswith("policy "))
 
 
 def users(server):
     listed = json.loads(server.cli("user", "list", "--json").stdout)["users"]
-    return sorted(user["name"] for user in listed)
+    return sorted(user["name"] for user in listed if ":" not in user["name"])
 
 
 @pytest.fixture
@@ -110,24 +110,20 @@ def test_users_may_do_what_they_may_on_minio(make_server):
     assert "without its MinIO admin permissions" in said["carol"]
     for name in ("dave", "former", "BOBSERVICE0000000004"):
         assert "disabled" in said[name]
-    assert "its group former was not moved" in said["frank"]
+    assert said["frank"] == "left out, because it is in a disabled group"
     assert "its user minioroot was not moved" in said["ROOTSERVICE000000001"]
 
 
 @pytest.mark.parametrize("kind, name", [("key", "BOBSERVICE0000000001"), ("user", "/bob")])
-def test_what_was_removed_here_returns_only_with_a_warning(make_server, kind, name):
+def test_what_was_removed_here_stays_removed(make_server, kind, name):
     server = make_server()
     service = server.client("BOBSERVICE0000000001", "secret-of-service-1")
     move(server, EXPORT)
     server.cli(kind, "rm", name)
     for check in ["--check"], []:
-        said = move(server, EXPORT, "--skip-removed", *check)
+        said = move(server, EXPORT, *check)
         assert "removed here" in said[name.strip("/")] and said["BOBSERVICE0000000001"].startswith("left out")
     assert said["alice"] == "here already" and not may(service.list_buckets)
-    warning = f"warning: the {kind} {name.strip('/')} was removed here".encode()
-    assert warning in server.cli("move", "--users", EXPORT, check=False).stderr
-    assert may(service.list_buckets)
-    assert warning not in server.cli("move", "--users", EXPORT, check=False).stderr
 
 
 def test_a_key_of_root_stays_removed(make_server, export):
@@ -136,7 +132,7 @@ def test_a_key_of_root_stays_removed(make_server, export):
     change("svcaccts", OFROOT={"parent": server.credentials[0], "secretKey": "secret-of-service", "status": "on"})
     assert move(server, folder, "--root-keys")["OFROOT"].startswith("moved")
     server.cli("key", "rm", "OFROOT")
-    assert "removed here" in move(server, folder, "--root-keys", "--skip-removed")["OFROOT"]
+    assert "removed here" in move(server, folder, "--root-keys")["OFROOT"]
 
 
 def test_a_key_that_an_import_has_revoked_was_not_removed_here(make_server, export):
@@ -144,9 +140,9 @@ def test_a_key_that_an_import_has_revoked_was_not_removed_here(make_server, expo
     server = make_server()
     for status, state in ("on", "moved"), ("off", "revoked"), ("on", "moved"):
         change("svcaccts", TOGGLED={"parent": "bob", "secretKey": "secret-of-service", "status": status})
-        assert move(server, folder, "--skip-removed")["TOGGLED"].startswith(state)
+        assert move(server, folder)["TOGGLED"].startswith(state)
     server.cli("key", "rm", "TOGGLED")
-    assert move(server, folder, "--skip-removed")["TOGGLED"].startswith("left out")
+    assert move(server, folder)["TOGGLED"].startswith("left out")
 
 
 def test_a_service_account_keeps_its_expiry(make_server, export):
@@ -218,7 +214,7 @@ def write_export(folder, users, policies=(), members=(), keys=()):
         Path(folder, f"{name}.json").write_text(json.dumps(content))
 
 
-def test_a_group_that_an_import_disables_still_denies_and_shuts_nobody_out(make_server, tmp):
+def test_a_group_that_an_import_disables_shuts_out_the_members_that_are_left(make_server, tmp):
     server = make_server("--minio-admin")
     server.client().create_bucket(Bucket="logs")
     write_export(tmp, {"ann": {}}, {"ann": "all"}, members=["ann"])
@@ -234,9 +230,6 @@ def test_a_group_that_an_import_disables_still_denies_and_shuts_nobody_out(make_
     for name in "groups", "group_mappings":
         Path(tmp, f"{name}.json").write_text("{}")
     move(server, tmp, status=0)
-    assert sees(server, "ann") == sees(server, "local") == ["logs"]
-    assert not may(server.client("local", "secret-of-local").put_object, Bucket="logs", Key="k")
-    root("PUT", "set-group-status", group="staff", status="disabled")
     assert (sees(server, "ann"), sees(server, "local")) == (["logs"], "AccessDenied")
 
 
@@ -310,6 +303,22 @@ def test_a_key_that_was_restricted_here_does_not_return_without_that(make_server
         assert [key for key in keys if sees(server, key) != "InvalidAccessKeyId"] == (["NAMED"] if there else [])
     minio("POST", "update-service-account", {"newStatus": "on"}, accessKey="NARROW")
     assert sees(server, "NARROW") == "AccessDenied"
+
+
+def test_a_secret_that_was_replaced_here_stays_until_minio_has_a_new_one(make_server, tmp):
+    server = make_server("--minio-admin")
+    minio = Admin(server, *server.credentials)
+    write_export(tmp, {"ann": {}}, members=["ann"], keys={"LEAKED": {"parent": "ann"}})
+    move(server, tmp, status=0)
+    minio("PUT", "add-user", {"secretKey": "secret-of-here"}, accessKey="ann")
+    minio("POST", "update-service-account", {"newSecretKey": "secret-of-here"}, accessKey="LEAKED")
+    move(server, tmp, status=0)
+    for key in "ann", "LEAKED":
+        assert (sees(server, key), sees(server, key, "secret-of-here")) == ("SignatureDoesNotMatch", [])
+    new = {"secretKey": "secret-of-minio"}
+    write_export(tmp, {"ann": new}, members=["ann"], keys={"LEAKED": {"parent": "ann", **new}})
+    move(server, tmp, status=0)
+    assert sees(server, "ann", "secret-of-minio") == sees(server, "LEAKED", "secret-of-minio") == []
 
 
 def test_each_minio_revokes_only_its_own_users(make_server, tmp):

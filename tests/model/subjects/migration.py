@@ -439,11 +439,9 @@ def remove_imported_key(w):
     w.store.order(f"key rm {keys[0]}")
     folder = export_users(w)
     w.shell.must(f"python3 -m zipfile -e {folder}.zip {folder}")
-    w.store.order(f"move --users {folder}/iam-assets --skip-removed")
+    w.store.order(f"move --users {folder}/iam-assets")
     if succeeded(w.store.get("", keys=keys)):
         raise Fault(Rule.FINAL, "an import brings back a removed key", keys, ends_history=True)
-    if "was removed here" not in (said := w.store.order(f"move --users {folder}/iam-assets").said):
-        raise Fault(Rule.TRUE, "an import brings back a removed key in silence", said)
 
 
 def existing(w, records):
