@@ -215,9 +215,6 @@ int move_compare_public(const struct move_bucket *b, struct err *err)
     if (rc == 0 && here.policy) {
         rc = move_read_own_setting(b, "policy", &policy, err);
     }
-    if (rc == ERR_DENIED && here.policy) {
-        rc = 0; /* the old store can still show that it is private */
-    }
     if (rc != 0) {
         err_wrap(err, rc, "it is not known whether the bucket is public here%s",
                  rc == ERR_DENIED ? "; get the right, or " OVERRIDE : "");

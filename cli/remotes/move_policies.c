@@ -191,9 +191,6 @@ static bool import_one(const struct move_users_options *o, const char *source,
                             policy->name, err.text);
         return true;
     }
-    if (rc == ERR_DENIED && o->check) {
-        return true;
-    }
     if (rc == 0 && answer_bool(a.root, "differs?")) {
         add_one(policy, &minio);
         /* A server of 0.8.0 sends no rights, which then count as more. */

@@ -75,7 +75,6 @@ static const char *const kinds[MINIO_FILES] = {
 struct outcome {
     bool changed, created;
     bool removed; /* it had been removed here */
-    bool by_name; /* nothing else was compared */
     bool dropped; /* see minio_policy_join */
     struct err err;
 };
@@ -346,25 +345,12 @@ static void find_source(struct mover *m)
     }
 }
 
-static int read_users(struct mover *m, struct err *err)
-{
-    int rc = answer_ask(m->to, "GET", "/-/users", NULL, &m->user_list, err);
-
-    if (rc != ERR_DENIED || !m->o->check) {
-        return rc;
-    }
-    warnings_print(
-        "without the right godwit:AdminUsers, what MinIO has removed "
-        "is not found");
-    return 0;
-}
-
 static int read_store(struct mover *m, struct err *err)
 {
     int rc = answer_ask(m->to, "GET", "/-/groups", NULL, &m->group_list, err);
 
     if (rc == 0) {
-        rc = read_users(m, err);
+        rc = answer_ask(m->to, "GET", "/-/users", NULL, &m->user_list, err);
     }
     if (rc == 0) {
         rc = answer_ask(m->to, "GET", "/-/keys", STRINGS("all", ""),
@@ -407,38 +393,6 @@ static void write_item(const struct mover *m, const struct item *item,
         }
     }
     json_write_finish(&w);
-}
-
-static bool has_group(const struct mover *m, const char *name)
-{
-    ANSWER_EACH (group, m->group_list.root, "groups") {
-        const char *row = answer_text(group, "name");
-        if (strcmp(row + (row[0] == '/'), name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* For a check by somebody who may only list, and so must not test secrets. A
- * user has a key of its own name. */
-static void compare_name(const struct mover *m, const struct item *item,
-                         struct outcome *o)
-{
-    const struct json_node *key = name_index_node(&m->keys_here, item->name);
-    const char *row = json_text_or(key, "user", "");
-    const char *user = item->file == MINIO_KEYS ? item->user : item->name;
-    bool has_key =
-        item->file != MINIO_GROUPS && key != NULL &&
-        strcmp(row + (row[0] == '/'), item->of_root ? "" : user) == 0;
-
-    if (item->node == NULL) {
-        o->changed = has_key && answer_is(key, "state", "active");
-        return;
-    }
-    o->by_name =
-        item->file == MINIO_GROUPS ? has_group(m, item->name) : has_key;
-    o->changed = o->created = !o->by_name;
 }
 
 static void add_policies_of(const struct mover *m, enum minio_file mappings,
@@ -525,9 +479,6 @@ static int send_item(const struct mover *m, const struct item *item,
         o->changed = !answer_is(a.root, "change", "none");
         o->created = answer_is(a.root, "change", "created");
         o->removed = answer_bool(a.root, "removed?");
-    } else if (rc == ERR_DENIED && m->o->check) {
-        compare_name(m, item, o);
-        rc = 0;
     }
     if (rc == 0 && json_at(a.root, "rights") != NULL) {
         rc = compare_rights(m, item, answer_text(a.root, "rights"), &o->err);
@@ -611,9 +562,6 @@ static const char *state_of(const struct outcome *o, bool check)
 
 static const char *note_of(const struct outcome *o)
 {
-    if (o->by_name) {
-        return "by its name; comparing the rest needs the rights of an import";
-    }
     return o->changed && o->dropped ? "without its MinIO admin permissions"
                                     : NULL;
 }

@@ -10,8 +10,8 @@
  * Only root imports the service accounts of MinIO's root, as keys of its own.
  *
  * What has no mark keeps its rights, and is only compared. Another secret is an
- * error, and so is any difference in a key, or in an account, which releases up
- * to 0.4.0 made of users. For a user, group or policy, the caller gets the
+ * error, and so is any difference in a key, and an account of a user's name.
+ * For a user, group or policy, the caller gets the
  * documents and compares them, because only it knows all that MinIO allows.
  *
  * Threads: as request.h; on a worker.

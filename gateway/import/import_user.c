@@ -246,18 +246,6 @@ static int compare_group(struct entity *group, struct err *err)
     return store_with(group, note_members, err);
 }
 
-/* Releases up to 0.4.0 imported it as a group of accounts. */
-static bool was_imported_for_accounts(const struct import_item *item)
-{
-    struct meta_user old = {.policy = NULL};
-    bool was =
-        meta_group_get(item->r->store->meta, item->name, &old, NULL) == 0 &&
-        old.policy != NULL && strcmp(old.policy, item->policy) == 0;
-
-    meta_user_free(&old);
-    return was;
-}
-
 static int put_group(struct entity *group, struct err *err)
 {
     struct import_item *item = group->item;
@@ -276,11 +264,7 @@ static int put_group(struct entity *group, struct err *err)
     if (group->exists && !is_of_source(group)) {
         return 0;
     }
-    if (group->exists) {
-        item->change = IMPORT_UPDATED;
-    } else if (!was_imported_for_accounts(item)) {
-        item->change = IMPORT_CREATED;
-    }
+    item->change = group->exists ? IMPORT_UPDATED : IMPORT_CREATED;
     return item->check ? 0 : store_with(group, complete, err);
 }
 
@@ -441,51 +425,10 @@ static int put_user(struct entity *user, const struct main_key *own,
     return rc == 0 ? store_with(user, complete, err) : rc;
 }
 
-/* Returns true if the account's @old group has the policy that was imported for
- * the group of that name. A check may find none, and has then compared the
- * policy in put_group. */
-static bool is_like_imported(struct import_item *item,
-                             const struct meta_user *old)
-{
-    struct entity group;
-    bool like = read_entity(item, &iam_groups, old->name, &group, NULL) == 0 &&
-                old->policy != NULL &&
-                (group.exists ? says(&group.record.policies, USER_POLICIES_OWN,
-                                     old->policy)
-                              : item->check);
-
-    iam_record_free(&group.record);
-    return like;
-}
-
-static int compare_account(struct import_item *item, bool *same,
-                           struct err *err)
-{
-    struct meta *m = item->r->store->meta;
-    struct meta_user account = {.policy = NULL}, *groups = NULL;
-    size_t count = 0, wanted = item->groups != NULL ? item->groups->count : 0;
-    int rc = meta_user_get(m, item->name, &account, err);
-
-    if (rc == 0) {
-        rc = meta_groups_of(m, item->name, false, &groups, &count, err);
-    }
-    *same = rc == 0 && count == wanted && account.policy != NULL &&
-            strcmp(account.policy, item->policy) == 0;
-    for (size_t i = 0; i < count && *same; i++) {
-        *same = is_member(item, groups[i].name) &&
-                is_like_imported(item, &groups[i]);
-    }
-    iam_call_free_rows(groups, count);
-    meta_user_free(&account);
-    return rc;
-}
-
 static int compare_unmarked(struct import_item *item, const char *row,
                             const struct main_key *own, struct err *err)
 {
     bool works = own->exists && !own->key.inactive && !own->key.user_disabled;
-    bool same = !item->revoked;
-    int rc = 0;
 
     if (item->revoked && !works) {
         return 0;
@@ -497,23 +440,20 @@ static int compare_unmarked(struct import_item *item, const char *row,
             "to replace it, run godwit user rm %s, and import again",
             row);
     }
-    if (same && row[0] != '/') {
-        rc = compare_account(item, &same, err);
-    }
-    if (rc != 0 || same) {
-        return rc;
+    if (!item->revoked && row[0] == '/') {
+        return 0; /* the caller compares the rights */
     }
     if (!item->revoked && item->compare != NULL &&
         strcmp(item->compare, "accept") == 0) {
         notices_add(item->r,
-                    "the account %s keeps other rights than MinIO's user of "
+                    "the account %s keeps its rights, whatever MinIO's user of "
                     "that name has",
                     row);
         return 0;
     }
     return err_set(
         err, ERR_EXISTS,
-        "the user here has other rights than in MinIO, and is not marked as "
+        "the user here may have other rights than in MinIO, and is not marked as "
         "imported; run godwit user rm %s, and import again",
         row);
 }

@@ -350,11 +350,9 @@ def test_what_is_imported_goes_by_its_bare_name(make_server, tmp):
 
     lister = document(statement(Effect="Allow", Action=["godwit:AdminGroups", "godwit:AdminKeys"], Resource="*"))
     server.cli("user", "add", "bob", "--access-key", "bob", "--secret-key", "secret-of-bob", "--policy", lister)
-    for people, status in ({"ann": {}}, 0), ({"ann": {}, "new": {}}, 1), ({"ann": {"status": "disabled"}}, 1):
-        write_export(tmp, people, members=["ann"])
-        done = server.cli("move", "--users", tmp, "--check", check=False,
-                          env={"AWS_ACCESS_KEY_ID": "bob", "AWS_SECRET_ACCESS_KEY": "secret-of-bob"})
-        assert done.returncode == status, done
+    done = server.cli("move", "--users", tmp, "--check", check=False,
+                      env={"AWS_ACCESS_KEY_ID": "bob", "AWS_SECRET_ACCESS_KEY": "secret-of-bob"})
+    assert done.returncode != 0 and b"AccessDenied" in done.stderr, done
 
     assert b"already exists" in server.cli("user", "add", "ann", check=False).stderr
     for command in ("key add ann", "user policy ann --policy readonly", "group show staff", "group add staff bob",
@@ -363,23 +361,15 @@ def test_what_is_imported_goes_by_its_bare_name(make_server, tmp):
     assert b"ann:removed" in server.cli("policy", "show", "bkt").stdout
 
 
-def test_an_account_from_an_earlier_release_is_compared(make_server, tmp):
+def test_an_account_of_a_users_name_needs_consent(make_server, tmp):
     server = make_server()
+    server.cli("user", "add", "ann", "--access-key", "ann", "--secret-key", "secret-of-ann")
     write_export(tmp, {"ann": {}}, {"ann": "all"})
-    move(server, tmp, status=0)
-    record = json.loads(json.loads(server.cli("user", "ls", "--json").stdout)["users"][0]["policy"])
-    Path(tmp, "policy").write_text(record["policies"]["default"])
-    server.cli("user", "rm", "ann")
-    server.cli("user", "add", "ann", "--access-key", "ann", "--secret-key", "secret-of-ann", "--policy", f"{tmp}/policy")
-    server.cli("group", "rm", "staff")
-    server.cli("group", "add", "staff", "--policy", f"{tmp}/policy")
-    server.cli("group", "add", "staff", "ann")
-    write_export(tmp, {"ann": {}}, {"ann": "all"}, ["ann"])
-    for words in ["--check"], []:
-        assert set(move(server, tmp, *words, status=0).values()) == {"here already"}
-    for user, policy in ({}, "logs"), ({"status": "disabled"}, "all"), ({"secretKey": "another-secret"}, "all"):
-        write_export(tmp, {"ann": user}, {"ann": policy}, ["ann"])
-        assert "godwit user rm ann" in move(server, tmp)["ann"]
+    assert "godwit user rm ann" in move(server, tmp)["ann"]
+    assert move(server, tmp, "--allow-wider-access", status=0)["ann"] == "here already"
+    for user in {"status": "disabled"}, {"secretKey": "another-secret"}:
+        write_export(tmp, {"ann": user}, {"ann": "all"})
+        assert "godwit user rm ann" in move(server, tmp, "--allow-wider-access")["ann"]
     assert users(server) == ["ann"]
 
 
