@@ -451,11 +451,11 @@ static int compare_unmarked(struct import_item *item, const char *row,
                     row);
         return 0;
     }
-    return err_set(
-        err, ERR_EXISTS,
-        "the user here may have other rights than in MinIO, and is not marked as "
-        "imported; run godwit user rm %s, and import again",
-        row);
+    return err_set(err, ERR_EXISTS,
+                   "the user here may have other rights than in MinIO, and is "
+                   "not marked as "
+                   "imported; run godwit user rm %s, and import again",
+                   row);
 }
 
 /* @row is who has the name here, or NULL. */
