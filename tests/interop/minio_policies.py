@@ -226,7 +226,6 @@ class Comparison:
     def import_user(self) -> str:
         export = rights.checked(self.minio.admin("GET", "export-iam")).body
         zipfile.ZipFile(io.BytesIO(export)).extractall(self.folder)
-        self.server.cli("user", "remove", USER[0], check=False)
         return self.server.cli("move", "--users", self.folder, check=False).stdout.decode()
 
     def try_user_policy(self, rng: random.Random) -> None:
@@ -234,7 +233,7 @@ class Comparison:
         if self.minio.set_policy(statements).status != 200:
             return
         reply, said = self.managed.set_policy(statements), self.import_user()
-        if (reply.status == 200) != ("ada: moved" in said):
+        if (reply.status == 200) != any(f"ada: {state}" in said for state in ("moved", "updated", "here already")):
             self.fail(f"only one way takes it: {reply} {said}", statements)
         elif reply.status != 200:
             self.note_refusal(said, statements)

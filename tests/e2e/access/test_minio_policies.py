@@ -19,6 +19,8 @@ from rig.remotes.old_store import OldStore
 from rig.s3.s3http import S3
 from rig.server import Server
 
+IMPORTED = "ada: (moved|updated|here already)"
+
 
 @pytest.fixture(scope="module")
 def store():
@@ -48,7 +50,6 @@ def import_ada(store, folder, *policies, keys=None):
     for name, content in files.items():
         with open(os.path.join(folder, f"{name}.json"), "w") as file:
             json.dump(content, file)
-    store.raw().request("DELETE", path="/-/users", query={"name": "ada"})
     return store.cli("move", "--users", folder, check=False, text=True).stdout
 
 
@@ -71,7 +72,7 @@ def test_policies_from_the_admin_api(store):
 
 def test_policies_from_an_export(store, tmp):
     for statements, allowed, refused in FINDINGS:
-        assert "ada: moved" in import_ada(store, tmp, *([s] for s in statements))
+        assert re.search(IMPORTED, import_ada(store, tmp, *([s] for s in statements)))
         check(store.stage, client(store), allowed, refused, statements)
 
 
@@ -110,6 +111,7 @@ def test_an_imported_user_keeps_a_deny_of_administration(store, tmp):
     checked(root.request("POST", path="/-/groups/members", query={"name": "ops", "user": "ada"}))
     assert [client(store).request("GET", path=f"/minio/admin/v3/{call}").status
             for call in ("groups", "list-canned-policies")] == [200, 403]
+    store.cli("group", "rm", "ops")
 
 
 def test_a_deny_of_everything_covers_each_action_that_is_checked(store, tmp):
@@ -126,7 +128,7 @@ def test_a_deny_of_everything_covers_each_action_that_is_checked(store, tmp):
 def test_a_user_with_many_policies_fits(store, tmp):
     policies = [[allow("GetObject PutObject DeleteObject", f"{name}/*"), allow("ListBucket", name)]
                 for name in ["pay"] + [f"project-{i}" for i in range(150)]]
-    assert "ada: moved" in import_ada(store, tmp, *policies)
+    assert re.search(IMPORTED, import_ada(store, tmp, *policies))
     check(store.stage, client(store), "list put-tagged", "list@pay-logs")
 
 
@@ -152,7 +154,7 @@ def test_what_cannot_be_translated_is_refused_by_name(store, tmp, statement, cau
     reply = admin(store, "PUT", "add-canned-policy", document([ALL, statement]), name="new")
     assert reply.status == 400 and cause in json.loads(reply.body)["Message"]
     said = import_ada(store, tmp, [ALL], [statement])
-    assert "ada: not moved: policy p" in said and cause in said
+    assert re.search("ada: (not moved|revoked): policy p", said) and cause in said
     assert client(store).get("pay", "home/b").code == "InvalidAccessKeyId"
 
 
