@@ -229,8 +229,7 @@ static int ignore_public_acls(struct request *r, const struct move_request *m,
     }
     const bool refuses = b->ownership == ACCESS_OWNER_ENFORCED;
     if (!refuses && is_empty && !acl_is_public(&b->acl)) {
-        rc = move_add_block(r->store, m->bucket, ACCESS_IGNORE_ACLS,
-                            err);
+        rc = move_add_block(r->store, m->bucket, ACCESS_IGNORE_ACLS, err);
     } else {
         notices_add(
             r,

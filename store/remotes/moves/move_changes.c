@@ -186,7 +186,8 @@ int move_add_block(struct store *store, const char *bucket, unsigned flag,
     int rc = meta_record_get(store->meta, bucket,
                              (enum meta_record_kind)META_CONFIG_PUBLIC_ACCESS,
                              &read, err);
-    unsigned block = read.len > 0 ? access_block_of((const char *)read.data, read.len) : 0;
+    unsigned block =
+        read.len > 0 ? access_block_of((const char *)read.data, read.len) : 0;
 
     if (rc != 0 || (block & flag) != 0) {
         return rc;
