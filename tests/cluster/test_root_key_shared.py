@@ -110,6 +110,9 @@ def test_servers_that_rejoin_get_the_earlier_key_and_keep_the_later_one(tmp_path
         eventually(lambda: all(len(key_file(m).read_text().split()) == 1 for m in c.members), timeout=120)
         c.kill_all()
         later = key_file(restored).read_text()
+        # Otherwise the restore would keep the rotation.
+        for folder in [pathlib.Path(restored.data, "meta"), *pathlib.Path(restored.data).rglob("catalogue")]:
+            shutil.rmtree(folder)
         catalogue(restored, "restore", "--from", f"{tmp_path}/backup", "--force", "--master-key", f"{tmp_path}/key")
         for member in others:
             catalogue(member, "rejoin", "--yes")
