@@ -74,8 +74,7 @@
     X(PLANNING, beta, "measuring and planning",                                \
       "bench, simulate", "COMMANDS_PLANNING.md")                               \
     X(RULES_ACROSS, experimental, "rules across stores",                       \
-      "site share-rules, site join: --share-rules, move start: --rules",       \
-      "SITES.md#share-the-buckets-rules, MIGRATION.md#from-godwit")            \
+      "move start: --rules", "MIGRATION.md#from-godwit")                       \
     X(ERASURES_ACROSS, experimental, "erasures across stores",                 \
       "erase: copies in other stores",                                         \
       "REPLICATION.md#erasures, TWOWAY.md#erasures-after-a-failover")          \

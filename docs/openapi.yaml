@@ -1436,7 +1436,7 @@ paths:
                 properties:
                   cluster: {type: string}
                   digest: {type: integer, description: "Equal at sites that know the same changes"}
-                  shares_rules: {type: boolean}
+                  shares_rules: {type: boolean, description: "True in a group, once it has been upgraded from release 0.8.0"}
                   can_block_sse_c: {type: boolean, description: "Always true"}
                   owed: {type: integer, description: "Changes that this cluster has yet to send or apply"}
                   unchecked: {type: integer, description: "Buckets whose link to the other sites is yet to be made or checked"}
@@ -1458,9 +1458,9 @@ paths:
       tags: [buckets]
       summary: Join the site group of another cluster, or change this site's address; only root may
       parameters:
-        - {name: share-rules, in: query, description: "Experimental: the sites also share their buckets' rules", schema: {type: boolean}}
         - {name: erasures_timeout_ms, in: query, description: "How long a site that returns may look for what the group has erased", schema: {type: integer, minimum: 0, maximum: 86400000, default: 15000}}
         - {name: report, in: query, deprecated: true, allowEmptyValue: true, description: "It has no effect", schema: {type: boolean}}
+        - {name: share-rules, in: query, deprecated: true, allowEmptyValue: true, description: "It has no effect", schema: {type: boolean}}
       requestBody:
         required: true
         content:
@@ -1518,13 +1518,6 @@ paths:
           description: "docs/internals/WIRE.md"
           content:
             application/octet-stream: {}
-        "412": {$ref: "#/components/responses/Error"}
-    post:
-      operationId: AdminSiteShareRules
-      tags: [buckets]
-      summary: "Experimental: have all sites share their buckets' rules; only root may"
-      responses:
-        "200": {$ref: "#/components/responses/Done"}
         "412": {$ref: "#/components/responses/Error"}
   /-/site/devices:
     get:

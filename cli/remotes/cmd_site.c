@@ -13,7 +13,6 @@
 #include "cli/remotes/remote_ca.h"
 #include "cli/remotes/remote_secret.h"
 #include "store/remotes/sites/site_group.h"
-#include "store/remotes/sites/site_rules.h"
 
 /* A site that returns goes through all versions of the buckets with erasures.
  */
@@ -27,7 +26,6 @@ struct options {
     char *own_url;
     char *remote_ca;
     char *own_ca;
-    bool share_rules;
     bool force;
 };
 
@@ -51,9 +49,6 @@ static const struct config_row table[] = {
              "join: the CA certificates (PEM) that the other sites trust for "
              "--own-url. Default: the CA of --tls auto if it fits, or else the "
              "system's."),
-    CLI_FLAG("share-rules", share_rules,
-             "join: form a group whose sites also share their "
-             "buckets' rules."),
     CLI_FLAG("force", force,
              "leave: proceed even if a site is behind or unreachable."),
     CLI_ROW_JSON(struct options),
@@ -106,14 +101,6 @@ static void print_rotating(const struct json_node *json)
         "godwit site ls shows all sites as synced.");
 }
 
-static void print_sharing(const struct json_node *json)
-{
-    (void)json;
-    puts(
-        "The sites now share their buckets' rules. They are in force "
-        "everywhere when godwit site ls shows all sites as synced.");
-}
-
 static int join(const struct options *o, const char *url, struct err *err)
 {
     struct cli_options patient = o->common;
@@ -140,12 +127,10 @@ static int join(const struct options *o, const char *url, struct err *err)
                         "own_url", o->own_url != NULL ? o->own_url : endpoint));
         json_write_finish(&w);
         /* Without "report", release 0.8.0 answers with no members. */
-        rc = cli_show_post(
-            &patient, SITE_PATH,
-            STRINGS("report", "true", "share-rules",
-                    o->share_rules ? "true" : NULL, "erasures_timeout_ms",
-                    DECIMAL(patient.answer_timeout_ms / 2)),
-            &body, print_joined, err);
+        rc = cli_show_post(&patient, SITE_PATH,
+                           STRINGS("report", "true", "erasures_timeout_ms",
+                                   DECIMAL(patient.answer_timeout_ms / 2)),
+                           &body, print_joined, err);
     }
     buf_wipe(&secret);
     buf_wipe(&body);
@@ -167,19 +152,15 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return cli_show(&o->common, "POST", SITE_ROTATE_PATH, NULL,
                         print_rotating, err);
     }
-    if (rest == 1 && strcmp(argv[1], "share-rules") == 0) {
-        return cli_show(&o->common, "POST", SITE_RULES_PATH, NULL,
-                        print_sharing, err);
-    }
     if (strcmp(argv[1], "leave") == 0) {
         return cli_show(&o->common, "DELETE", SITE_PATH,
                         STRINGS("id", rest == 2 ? argv[2] : NULL, "force",
                                 o->force ? "true" : NULL),
                         NULL, err);
     }
-    return err_set(err, ERR_BAD_INPUT,
-                   "expected ls, join URL --access-key KEY, share-rules, "
-                   "rotate, or leave [SITE]");
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "expected ls, join URL --access-key KEY, rotate, or leave [SITE]");
 }
 
 static const struct cli_verb verbs[] = {
@@ -191,9 +172,6 @@ static const struct cli_verb verbs[] = {
      "versioning in all buckets. If a bucket has different owners in the two "
      "clusters, join fails and changes nothing. Repeat it with another "
      "--own-url to change this site's address."},
-    {"share-rules",
-     "Make a group share its buckets' rules, for good. It fails "
-     "if a bucket has two different policies."},
     {"rotate", "Replace the secret keys that the sites use with each other."},
     {"leave [SITE]",
      "Remove this cluster, or the one with the id SITE, from the group. Every "
@@ -206,8 +184,9 @@ const struct cli_command cli_site = {
     NULL,
     "keep users, buckets and objects in sync across several clusters",
     "A site group consists of up to three clusters, called sites. They share "
-    "their buckets, objects, bucket settings, users, groups, policies and "
-    "access keys. Clients can write to any site, and the later change wins.",
+    "their buckets, objects, bucket settings and rules, users, groups, "
+    "policies and access keys. Clients can write to any site, and the later "
+    "change wins.",
     table,
     CLI_ACT(act, struct options, 1, 2),
     CLI_OTHER_NAMES("secret-file", "secret-key-file"),

@@ -125,8 +125,6 @@ enum route_flag {
     X(DELETE, "/-/site", AdminSiteLeave, admin_site_leave, ROUTE_ROOT_KEY)     \
     X(POST, "/-/site/rotate", AdminSiteRotate, admin_site_rotate,              \
       ROUTE_ROOT_KEY)                                                          \
-    X(POST, "/-/site/rules", AdminSiteShareRules, admin_site_share_rules,      \
-      ROUTE_ROOT_KEY)                                                          \
     X(GET, "/-/site/rules", AdminSiteRules, admin_site_rules, ROUTE_ROOT_KEY)  \
     X(GET, "/-/site/devices", AdminSiteDevices, admin_site_devices,            \
       ROUTE_ROOT_KEY)                                                          \

@@ -433,7 +433,7 @@ def lock_setters(e: Estate, expect: Expect) -> None:
 
 def shared_rules(e: Estate, expect: Expect) -> None:
     """The sites share a rule that holds an object."""
-    e.cli("c1", "site share-rules")
+    e.attempt("c1", "site share-rules")  # Releases before 0.9.0 need it.
     bucket(e, "c1", "shared", versioned=True)
     (e.folder / "shared.json").write_text(json.dumps({"version": 1, "bucket": "shared", "rules": [
         {"name": "court", "retention": {"hold": True}}]}))

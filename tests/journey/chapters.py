@@ -74,7 +74,6 @@ def open_the_branch(c):
     with c.recording():
         c.branch.sh(f"godwit site join {c.balancer.url} {c.servers[0].key_options()} --own-url {c.branch.url}")
         c.branch.wait("godwit ls s3://office/papers/letters/bob.pdf")
-        c.branch.sh(f"godwit policy apply {file_of(RULES)}")
 
 
 def faults(server):

@@ -17,12 +17,7 @@ def during(step):
 
 
 # By the feature, in the words with which docs/reference/MATURITY.md lists it among the known faults.
-EXPECTED = {
-    "the end of a shared rule while a site is away": [
-        Entry("That site still has the rule, so the locks that it has sent stay, as SITES.md says.",
-              "a request is refused with 403.*object lock", "; add_rule.*; (cut_off|leave)_site.*; (drop_rule|remove_policy)"),
-    ],
-}
+EXPECTED = {}
 
 
 def entry_for(finding):

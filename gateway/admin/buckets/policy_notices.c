@@ -20,7 +20,6 @@
 #include "store/identity/user_names.h"
 #include "store/remotes/links/link_backlog.h"
 #include "store/remotes/links/link_locks.h"
-#include "store/remotes/sites/site_rules.h"
 #include "store/remotes/sites/site_state.h"
 #include "store/store.h"
 
@@ -343,20 +342,6 @@ static void check_opener(struct request *r, const char *name, struct buf *lines)
     }
 }
 
-/* Warns of what the policy @new means for the store, however it is applied. */
-static void check_sites(struct request *r)
-{
-    struct buf urls = {0};
-
-    if (site_rules_unbound(r->store, &urls, NULL) == 0 && urls.len > 0) {
-        notices_add(r,
-                    "these rules bind only this site, and not %s; apply the "
-                    "same file there",
-                    (const char *)urls.data);
-    }
-    buf_free(&urls);
-}
-
 static bool has_versions(struct request *r, const char *bucket)
 {
     struct meta_cursor c = meta_cursor_versions(r->store->meta, bucket, "");
@@ -380,6 +365,7 @@ static void check_zones(struct request *r, const struct meta_bucket *bucket,
     store_policy_free(old);
 }
 
+/* Warns of what the policy @new means for the store, however it is applied. */
 static void check_store(struct request *r, const struct meta_bucket *bucket,
                         const struct store_policy *new)
 {
@@ -394,7 +380,6 @@ static void check_store(struct request *r, const struct meta_bucket *bucket,
     }
     if (new != NULL) {
         check_zones(r, bucket, new);
-        check_sites(r);
     }
 }
 
@@ -498,7 +483,7 @@ void policy_notices(struct request *r, const struct meta_bucket *bucket,
     if (new != NULL) {
         check_versioning(bucket, new, &lines);
     }
-    if (new != NULL && reads_old) {
+    if (new != NULL &&reads_old) {
         check_lifecycle(bucket, new, &lines);
     }
     notices_take_lines(r, &lines);

@@ -59,7 +59,7 @@ int admin_site(struct request *r, struct err *err)
 /* Replaces the CAs in @j by their checked bundles, and joins. */
 static int join(struct request *r, struct site_join j, struct err *err)
 {
-    struct buf ca = {0}, own_ca = {0}, warnings = {0};
+    struct buf ca = {0}, own_ca = {0};
     struct err missed = {{0}};
     int rc = remote_read_ca("ca", j.ca, j.url, &ca, err);
 
@@ -72,7 +72,6 @@ static int join(struct request *r, struct site_join j, struct err *err)
         j.own_ca_guessed = true;
     }
     j.erasures_missed = &missed;
-    j.warnings = &warnings;
     j.ca = (const char *)ca.data;
     j.own_ca = (const char *)own_ca.data;
     if (rc == 0) {
@@ -84,7 +83,6 @@ static int join(struct request *r, struct site_join j, struct err *err)
                     "so repeat those erasures once it is synced (%s)",
                     missed.text);
     }
-    notices_take_lines(r, &warnings);
     buf_free(&ca);
     buf_free(&own_ca);
     return rc;
@@ -100,7 +98,6 @@ int admin_site_join(struct request *r, struct err *err)
         .own_url = admin_member_text(r, "own_url", ""),
         .ca = admin_member_text(r, "ca", ""),
         .own_ca = admin_member_text(r, "own_ca", ""),
-        .shares_rules = admin_boolean(r, "share-rules"),
         .erasures_timeout_ms = admin_number(r, "erasures_timeout_ms")};
 
     for (const char *const *name =
@@ -174,15 +171,6 @@ int admin_site_invite(struct request *r, struct err *err)
     return after_order(
         r, "SITE_INVITE",
         site_invite(r->store, r->document.data, r->document.len, err), err);
-}
-
-int admin_site_share_rules(struct request *r, struct err *err)
-{
-    struct buf lines = {0};
-    int rc = site_rules_share(r->store, &lines, err);
-
-    notices_take_lines(r, &lines);
-    return after_order(r, "SITE_SHARE_RULES", rc, err);
 }
 
 int admin_site_rules(struct request *r, struct err *err)

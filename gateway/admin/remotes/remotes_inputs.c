@@ -213,13 +213,10 @@ ADMIN_INPUTS(AdminSite,
 
 ADMIN_INPUTS(AdminSiteJoin,
     PARAMS(
-        IN_BOOLEAN("share-rules",
-            "Experimental: the sites also share their buckets' rules",
-            .needs_value = true),
         IN_NUMBER("erasures_timeout_ms",
             "How long a site that returns may look for what the group has "
             "erased", 0, DAY_MS, .otherwise = ERASURES_DEFAULT_MS),
-        IN_RETIRED("report")),
+        IN_RETIRED("report"), IN_RETIRED("share-rules")),
     MEMBERS(
         OF_JOIN("url", "", META_REMOTE_URL_MAX),
         OF_JOIN("region", "", META_REMOTE_REGION_MAX),
@@ -243,7 +240,6 @@ ADMIN_INPUTS(AdminSiteLeave,
 
 ADMIN_INPUTS(AdminSiteRotate);
 ADMIN_INPUTS(AdminSiteRules);
-ADMIN_INPUTS(AdminSiteShareRules);
 
 ADMIN_INPUTS(AdminSiteOffer,
     PARAMS(

@@ -10,6 +10,9 @@
  * Only these two commands and those with a lock_setter make rows, so older
  * programs apply all others alike.
  *
+ * The other sites of a group have the rule themselves, so they are sent only
+ * the end of its locks (link_read_version).
+ *
  * Any remote understands such a change. The lock is not written into the
  * versions, because a rule must protect a billion versions at once, and its end
  * must not lift a client's hold.

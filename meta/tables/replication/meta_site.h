@@ -18,6 +18,8 @@ struct meta_db;
 /* A site signs its requests to the other sites with an access key that consists
  * of this prefix and the site's id. */
 #define SITE_KEY_PREFIX "GODWITSITE"
+/* The item that says that the sites share their buckets' rules. */
+#define SITE_SHARING_NAME "sharing\n"
 
 /* Reads the items that the catalogue stores for synchronizing users, buckets
  * and settings with other sites (command_site.h). */

@@ -293,6 +293,10 @@ static int send_changes(const struct named *n, bool weakened, struct err *err)
         rc = post(n, pairs, &o, NULL, err);
     }
     hold = hold != 0 || !o.hold_said ? hold : least_stamp(n, META_OWED_LOCK);
+    /* The stamp is that of a rule's hold which link_read_version leaves out. */
+    if (!o.hold && (uint16_t)hold == (LOCK_STAMP_OF_RULE | 1)) {
+        hold = 0;
+    }
     if (rc == 0 && hold != 0 && !t->without_locks) {
         rc = send_hold(n, hold, o.hold, err);
     }

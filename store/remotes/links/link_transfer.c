@@ -9,6 +9,7 @@
 #include "meta/propose_lock.h"
 #include "meta/tables/objects/meta_lock.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/command_user.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
@@ -96,8 +97,8 @@ static int read_version(const struct link_transfer *t, bool with_content,
 }
 
 /* A rule's lock is recorded before it is sent, or its end could be missed. */
-int link_read_version(const struct link_transfer *t, bool with_content,
-                      struct meta_object *out, struct err *err)
+static int read_queued(const struct link_transfer *t, bool with_content,
+                       struct meta_object *out, struct err *err)
 {
     struct buf command = {0};
     int rc = read_version(t, with_content, out, err);
@@ -116,6 +117,27 @@ int link_read_version(const struct link_transfer *t, bool with_content,
     if (rc == 0 && out->has_unqueued_lock) { /* it has changed again */
         meta_object_free(out);
         return LINK_LATER;
+    }
+    return rc;
+}
+
+/* Another site has the rule itself. A lock that it got from here would last
+ * until this site is there to end it. */
+int link_read_version(const struct link_transfer *t, bool with_content,
+                      struct meta_object *out, struct err *err)
+{
+    bool shared = false;
+    int rc = read_queued(t, with_content, out, err);
+
+    if (rc != 0 || !t->rules->options.group ||
+        !version_lock_exceeds(out->whole_lock, out->own_lock, 0)) {
+        return rc;
+    }
+    rc = meta_site_has(t->store->meta, SITE_SHARING_NAME, &shared, err);
+    if (rc != 0) {
+        meta_object_free(out);
+    } else if (shared) {
+        meta_lock_hide_rules(out);
     }
     return rc;
 }

@@ -20,6 +20,7 @@
 #include "store/identity/iam_merge.h"
 #include "store/keys/remote.h"
 #include "store/remotes/sites/site_ledger.h"
+#include "store/remotes/sites/site_owners.h"
 #include "store/remotes/sites/site_renames.h"
 #include "store/remotes/sites/site_rules.h"
 #include "store/remotes/sites/site_secret.h"
@@ -153,13 +154,7 @@ static int follow_mentions(struct change *c, const struct site_item *user)
 /* An account that is created again has a later epoch. */
 static int end_earlier_account(struct change *c, uint64_t epoch)
 {
-    const char *text = strchr(site_text(c->present), '\n');
-    uint64_t present_epoch = 0;
-
-    if (text != NULL) {
-        text_u64(text + 1, &present_epoch);
-    }
-    if (epoch <= present_epoch) {
+    if (epoch <= site_epoch(c->present)) {
         return 0;
     }
     return follow_mentions(
@@ -231,6 +226,12 @@ static int put_principal(struct change *c, enum command_type type)
 
 static int apply_user(struct change *c)
 {
+    if (site_owners_ends_policy(c->state, c->item)) {
+        int rc = site_owners_detach(c->store, c->name.at[0], c->err);
+        if (rc != 0) {
+            return rc;
+        }
+    }
     if (!c->wanted || is_revoked(c)) {
         int rc = follow_mentions(c, c->present);
         if (rc != 0) {
@@ -540,7 +541,7 @@ static int apply_rules(struct change *c)
 int site_apply(struct store *store, const struct site_state *s,
                const struct site_item *item, struct err *err)
 {
-    static int (*const apply[SITE_SITE])(struct change * c) = {
+    static int (*const apply[SITE_SITE])(struct change *c) = {
         [SITE_ACCOUNT] = apply_account, [SITE_USER] = apply_user,
         [SITE_GROUP] = apply_group,     [SITE_MEMBER] = apply_member,
         [SITE_KEY] = apply_key,         [SITE_BUCKET] = apply_bucket,

@@ -53,12 +53,10 @@ struct site_join {
     /* Nobody has said that @own_ca is right. A proxy or a second certificate
      * may answer at @own_url, so the system's CAs are tried too. */
     bool own_ca_guessed;
-    bool shares_rules; /* site_rules.h */
     /* How long a cluster that returns may look for what the group has erased.
      */
     uint64_t erasures_timeout_ms;
     struct err *erasures_missed; /* Output: why it may have missed some. */
-    struct buf *warnings;        /* Output: the lines of site_rules_share. */
 };
 /* Joins the group of another cluster, or forms a new group with that cluster.
  * If both are in one group already, all sites get @j->own_url as this site's

@@ -23,6 +23,7 @@
 #include "store/remotes/sites/site_erasures.h"
 #include "store/remotes/sites/site_group.h"
 #include "store/remotes/sites/site_ledger.h"
+#include "store/remotes/sites/site_owners.h"
 #include "store/remotes/sites/site_renames.h"
 #include "store/remotes/sites/site_rotation.h"
 #include "store/remotes/sites/site_rules.h"
@@ -147,6 +148,10 @@ int site_offer(struct store *store, struct buf *out, struct err *err)
     if (rc == 0 && s.members >= SITES_MAX) {
         rc = err_set(err, ERR_PRECONDITION, "the group has %d sites already",
                      SITES_MAX);
+    }
+    /* So the offer has the rules, and even release 0.8.0 will share them. */
+    if (s.stored.count == 0) {
+        site_rules_note_sharing(&s.stored);
     }
     site_compare(&s, store_date_ms(store), &record, &wanted);
     site_sort(&record);
@@ -387,8 +392,10 @@ static int judge_item(const struct joining *j, const struct site_item *item,
         }
         site_fields_free(&value);
         site_fields_free(&own_value);
-    } else if (own != NULL && are_namesakes(j, own, item)) {
-        rc = site_judge_namesake(own, item, err);
+    }
+    if (rc == 0 && own != NULL && are_namesakes(j, own, item)) {
+        rc =
+            site_validate_namesake(own, &j->here.present, item, &j->there, err);
     }
     meta_bucket_free(&bucket);
     site_fields_free(&name);
@@ -555,9 +562,12 @@ static void take_item(struct joining *j, const struct site_item *item)
         site_kind_of(item->name) == SITE_ROTATION) {
         site_copy(item, &j->first);
     }
-    if (own == NULL || site_digest(own) == site_digest(item) ||
-        (site_kind_of(item->name) == SITE_KEY &&
-         site_find(&j->renamed, item->name) != NULL)) {
+    if (own != NULL && site_digest(own) == site_digest(item)) {
+        site_owners_take(item, &j->there, here, &j->first);
+        return;
+    }
+    if (own == NULL || (site_kind_of(item->name) == SITE_KEY &&
+                        site_find(&j->renamed, item->name) != NULL)) {
         return;
     }
     change = site_ledger_later_change(own, here, here, &j->there);
@@ -599,11 +609,10 @@ static int plan(struct joining *j, struct err *err)
     size_t members = 0;
     int rc = merge_ledgers(j, err);
 
-    if (rc == 0 &&
-        (j->asked.shares_rules || site_rules_are_shared(&j->there))) {
-        rc = site_rules_join(j->store, &j->here, j->client, &j->there,
-                             &j->first, err);
+    if (rc == 0) {
+        rc = site_rules_join(&j->here, j->client, &j->there, err);
     }
+    site_rules_note_sharing(&j->first);
     site_own_cluster(j->store, own);
     for (size_t i = 0; i < j->there.count && rc == 0; i++) {
         const struct site_item *item = &j->there.list[i];
@@ -813,10 +822,6 @@ int site_join(struct store *store, const struct site_join *asked,
     }
     if (rc == 0) {
         rc = j.here.own != NULL ? repeat_join(&j, err) : join_group(&j, err);
-    }
-    if (rc == 0 && j.here.own != NULL && asked->shares_rules &&
-        !site_rules_are_shared(&j.here.stored)) {
-        rc = site_rules_share(store, asked->warnings, err);
     }
     s3_client_free(j.client);
     free(j.cluster);

@@ -8,8 +8,14 @@
 #include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/tables/users/command_account.h"
+#include "meta/tables/users/revocation.h"
 #include "policy/iam_record.h"
+#include "store/documents/owner_id.h"
+#include "store/identity/access.h"
 #include "store/identity/iam_merge.h"
+#include "store/identity/key_terms.h"
+#include "store/remotes/sites/site_owners.h"
 #include "store/remotes/sites/site_state.h"
 
 /* The spaces in a document make no difference. */
@@ -34,7 +40,7 @@ static void add_record(const struct iam_record *r, struct buf *out)
     for (size_t i = 0; i < r->attached.count; i++) {
         buf_printf(out, "%s\n", r->attached.entries[i].name);
     }
-    /* A policy can read a role's tags as aws:PrincipalTag. */
+    /* A policy can read the tags as aws:PrincipalTag. */
     for (size_t i = 0; i < r->about.count; i++) {
         const struct iam_entry *e = &r->about.entries[i];
         if (text_starts(e->name, IAM_TAG)) {
@@ -107,51 +113,201 @@ static bool lifts_a_block(const struct iam_record *own,
            (iam_record_is_disabled(own) && !iam_record_is_disabled(theirs));
 }
 
-/* Returns why @own must not give way to @theirs, or NULL. */
-static const char *find_obstacle(const struct site_item *own,
-                                 const struct site_item *theirs)
+/* Returns true if @items give @user a thing of this @kind that @other lack. */
+static bool has_further(enum site_kind kind, const struct site_item *user,
+                        const struct site_items *items,
+                        const struct site_items *other)
 {
-    const char *noun = noun_of(own->name), *why = NULL;
-    bool is_user = strcmp(noun, "user") == 0;
-    bool has_arn = strchr(site_subject(own), '/') != NULL &&
-                   (is_user || strcmp(noun, "role") == 0);
-    struct iam_record here = {.path = ""}, there = {.path = ""};
-
-    read_record(own, &here);
-    read_record(theirs, &there);
-    if (has_arn && strcmp(here.path, there.path) != 0) {
-        why =
-            "has different paths in the two clusters, so a policy that names "
-            "it would no longer apply; make them the same, or give one "
-            "another name";
-    } else if (is_user && lifts_a_block(&here, &there)) {
-        why =
-            "is disabled or has inactive keys here, but not in the other "
-            "cluster; delete those keys, disable it there too, or give one "
-            "another name";
-    } else if (!is_user && !grant_the_same(own, theirs)) {
-        why =
-            "grants different rights in the two clusters; make its policies "
-            "and any tags of a role the same in both, or give one another name";
+    for (size_t i = 0; i < items->count; i++) {
+        const struct site_item *item = &items->list[i];
+        if (site_kind_of(item->name) == kind && site_exists(item) &&
+            revocation_user_of(item, items) == site_find(items, user->name) &&
+            !site_exists(site_find(other, item->name))) {
+            return true;
+        }
     }
-    iam_record_free(&here);
-    iam_record_free(&there);
-    return why;
+    return false;
 }
 
-int site_judge_namesake(const struct site_item *own,
+bool site_gains_rights(const struct site_item *old,
+                       const struct site_items *old_items,
+                       const struct site_item *next,
+                       const struct site_items *next_items)
+{
+    return !grant_the_same(old, next) ||
+           has_further(SITE_MEMBER, next, next_items, old_items);
+}
+
+/* Writes the text by which a bucket's policy names @user. */
+static void write_principal(const struct site_item *user, const char *path,
+                            const struct site_items *items, struct buf *out)
+{
+    const char *name = site_subject(user), *slash = strchr(name, '/');
+    char owner[OWNER_NAME_SIZE], account[13];
+
+    if (slash != nullptr) {
+        buf_printf(out, ":user%s%s\"", path, slash + 1);
+        return;
+    }
+    owner_name(name, site_epoch(site_find_note(items, SITE_ACCOUNT, name)),
+               owner);
+    access_account(owner, account);
+    buf_str(out, account);
+}
+
+static bool has_bucket_of(const struct site_items *items,
+                          const struct site_item *item)
+{
+    struct site_fields name;
+
+    site_split_name(item->name, &name);
+    char *id = mem_printf("%s\n%s", name.at[0], name.at[1]);
+    bool has = site_exists(site_find_note(items, SITE_BUCKET, id));
+
+    free(id);
+    site_fields_free(&name);
+    return has;
+}
+
+/* Returns true if a bucket that only @items have belongs to @user, or names it,
+ * and keys that only @other have would gain by that. */
+static bool has_further_bucket(const struct site_item *user, const char *path,
+                               const struct site_items *items,
+                               const struct site_items *other)
+{
+    [[gnu::cleanup(buf_free)]] struct buf principal = {}, opener = {};
+    const char *name = site_subject(user);
+
+    write_principal(user, path, items, &principal);
+    buf_printf(&opener, "\"%s\"", name);
+    for (size_t i = 0; i < items->count; i++) {
+        const struct site_item *item = &items->list[i];
+        enum site_kind kind = site_kind_of(item->name);
+        const struct buf *mention = kind == SITE_RULES ? &opener : &principal;
+        if (kind < SITE_BUCKET || kind > SITE_RULES || !site_exists(item) ||
+            has_bucket_of(other, item)) {
+            continue;
+        }
+        if (kind == SITE_BUCKET
+                ? strcmp(strrchr(item->name, '\n') + 1, name) == 0
+                : strstr(site_text(item), (const char *)mention->data) !=
+                      nullptr) {
+            return has_further(SITE_KEY, user, other, items);
+        }
+    }
+    return false;
+}
+
+/* One of two namesakes, among the items of its cluster. */
+struct side {
+    const struct site_item *item;
+    const struct site_items *items;
+    struct iam_record record;
+};
+
+static bool is_same_account(const struct side *a, const struct side *b)
+{
+    const char *name = site_subject(a->item),
+               tenant = '0' + META_ACCOUNT_TENANT;
+    const struct site_item *first =
+        site_find_note(a->items, SITE_ACCOUNT, name);
+    const struct site_item *second =
+        site_find_note(b->items, SITE_ACCOUNT, name);
+
+    return site_epoch(first) == site_epoch(second) &&
+           (site_text(first)[0] == tenant) == (site_text(second)[0] == tenant);
+}
+
+/* Returns why @own must not give way to @theirs, or NULL. */
+static const char *find_obstacle(const struct side *own,
+                                 const struct side *theirs)
+{
+    const char *noun = noun_of(own->item->name), *path = own->record.path;
+    bool is_user = strcmp(noun, "user") == 0;
+
+    if (strchr(site_subject(own->item), '/') != NULL &&
+        (is_user || strcmp(noun, "role") == 0) &&
+        strcmp(path, theirs->record.path) != 0) {
+        return "has different paths in the two clusters, so a policy that "
+               "names it would no longer apply; make them the same";
+    }
+    if (is_user && lifts_a_block(&own->record, &theirs->record)) {
+        return "is disabled or has inactive keys here, but not in the other "
+               "cluster; delete those keys, disable it there too";
+    }
+    if (site_gains_rights(own->item, own->items, theirs->item, theirs->items) ||
+        has_further(SITE_MEMBER, own->item, own->items, theirs->items)) {
+        return "grants different rights in the two clusters; make its "
+               "policies, groups and tags the same in both";
+    }
+    if (is_user && !is_same_account(own, theirs)) {
+        return "is an account of another kind or id in the other cluster; "
+               "remove one";
+    }
+    if (is_user &&
+        (has_further_bucket(own->item, path, own->items, theirs->items) ||
+         has_further_bucket(own->item, path, theirs->items, own->items))) {
+        return "has rights in a bucket of only one cluster, and other keys in "
+               "the second; remove those keys";
+    }
+    return NULL;
+}
+
+/* Writes what restricts the @key, without its labels. */
+static void describe_terms(const struct site_item *key, struct buf *out)
+{
+    struct key_terms terms = {};
+    struct site_fields value;
+
+    site_split_value(&key->value, 3, &value);
+    if (key_terms_read(value.at[2], &terms, &(struct err){}) != 0) {
+        buf_str(out, value.at[2]);
+    }
+    buf_printf(out, "%d %llu ", terms.disabled,
+               (unsigned long long)terms.expires_ms);
+    add_document(terms.policy, out);
+    key_terms_free(&terms);
+    site_fields_free(&value);
+}
+
+static int validate_key(const struct site_item *own,
                         const struct site_item *theirs, struct err *err)
 {
-    enum site_kind kind = site_kind_of(own->name);
-    const char *slash = strrchr(own->name, '/');
-    const char *why = kind == SITE_USER || kind == SITE_GROUP
-                          ? find_obstacle(own, theirs)
-                          : NULL;
+    [[gnu::cleanup(buf_free)]] struct buf here = {}, there = {};
 
+    describe_terms(own, &here);
+    describe_terms(theirs, &there);
+    if (strcmp((const char *)here.data, (const char *)there.data) == 0) {
+        return 0;
+    }
+    return err_set(err, ERR_PRECONDITION,
+                   "access key %s has another policy, expiry or state in the "
+                   "other cluster; remove it from one",
+                   site_subject(own));
+}
+
+int site_validate_namesake(const struct site_item *own,
+                           const struct site_items *here,
+                           const struct site_item *theirs,
+                           const struct site_items *there, struct err *err)
+{
+    enum site_kind kind = site_kind_of(own->name);
+    const char *slash = strrchr(own->name, '/'), *why;
+    struct side first = {own, here, {}}, second = {theirs, there, {}};
+
+    if (kind != SITE_USER && kind != SITE_GROUP) {
+        return kind == SITE_KEY ? validate_key(own, theirs, err) : 0;
+    }
+    read_record(own, &first.record);
+    read_record(theirs, &second.record);
+    why = find_obstacle(&first, &second);
+    iam_record_free(&first.record);
+    iam_record_free(&second.record);
     if (why == NULL) {
         return 0;
     }
-    return err_set(err, ERR_PRECONDITION, "the %s %s %s", noun_of(own->name),
+    return err_set(err, ERR_PRECONDITION,
+                   "the %s %s %s, or give one another name", noun_of(own->name),
                    slash != NULL ? slash + 1 : site_subject(own), why);
 }
 
@@ -203,7 +359,6 @@ static int judge_settings(const struct site_items *here,
         const char *setting = of->list[i].name;
         struct site_fields name;
         uint64_t kind = 0;
-        char *bucket;
         if (site_kind_of(setting) != SITE_SETTING ||
             site_digest(site_find(here, setting)) ==
                 site_digest(site_find(there, setting))) {
@@ -211,15 +366,13 @@ static int judge_settings(const struct site_items *here,
         }
         site_split_name(setting, &name);
         text_u64(name.at[2], &kind);
-        bucket = mem_printf("bucket\n%s\n%s", name.at[0], name.at[1]);
-        if (kind != META_CONFIG_TAGGING && site_find(here, bucket) != NULL &&
-            site_digest(site_find(there, bucket)) != 0) {
+        if (kind != META_CONFIG_TAGGING && has_bucket_of(here, &of->list[i]) &&
+            has_bucket_of(there, &of->list[i])) {
             rc = err_set(err, ERR_PRECONDITION,
                          "bucket %s: its setting %s differs between the two "
                          "clusters; make it the same in both first",
                          name.at[0], setting_name(kind));
         }
-        free(bucket);
         site_fields_free(&name);
     }
     return rc;

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/json/json_merge.h"
 #include "base/json/json_tree.h"
@@ -14,26 +13,25 @@
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/command_bucket.h"
-#include "meta/tables/replication/meta_link.h"
-#include "meta/tables/replication/meta_site.h"
 #include "policy/kept_locks.h"
 #include "policy/store_policy.h"
 #include "store/objects/bucket_rules.h"
 #include "store/open/layout.h"
 #include "store/open/open.h"
 #include "store/remotes/sites/site_group.h"
-#include "store/remotes/sites/site_preview.h"
+#include "store/remotes/sites/site_upgrade.h"
 #include "store/rewrite/recode.h"
 #include "store/store.h"
 
 #define DIGEST_TEXT 9
 
-static const struct alarm_kind unshared_alarm ALARM_IS_ADVICE = {
-    "site-rules-unshared",
-    "The sites do not have the same rules for their buckets.",
-    "Keep each policy in a file, and apply it at every site, unless the sites "
-    "are meant to differ. The alternative, godwit site share-rules, is "
-    "experimental."};
+static const struct alarm_kind differ_alarm = {
+    "site-rules-differ",
+    "The sites had different rules for a bucket before their upgrade.",
+    "Apply the policy that all sites are to have, without the "
+    "rule " SITE_UNSETTLED_RULE
+    ". Until then, a rule that only some sites had deletes nothing (godwit "
+    "policy show BUCKET)."};
 
 static const struct alarm_kind refused_alarm = {
     "site-rules-refused",
@@ -44,6 +42,11 @@ static const struct alarm_kind refused_alarm = {
 bool site_rules_are_shared(const struct site_items *items)
 {
     return site_exists(site_find_note(items, SITE_SHARING, ""));
+}
+
+void site_rules_note_sharing(struct site_items *out)
+{
+    site_make_note(SITE_SHARING, "", "rules", 1, out);
 }
 
 static int bucket_length(const struct site_item *rules)
@@ -110,7 +113,7 @@ bool site_rules_merge_locks(const struct site_state *s,
     return value->len > 0;
 }
 
-/* ---- beginning to share ---- */
+/* ---- joining ---- */
 
 static char *without_spaces(const struct site_item *rules)
 {
@@ -122,7 +125,7 @@ static char *without_spaces(const struct site_item *rules)
     return text;
 }
 
-static bool is_same_policy(const struct site_item *a, const struct site_item *b)
+bool site_rules_are_equal(const struct site_item *a, const struct site_item *b)
 {
     char *first = without_spaces(a), *second = without_spaces(b);
     bool same = strcmp(first, second) == 0;
@@ -132,22 +135,16 @@ static bool is_same_policy(const struct site_item *a, const struct site_item *b)
     return same;
 }
 
-/* Refuses if a bucket has one policy in @a and another in @b. If the two have
- * yet to merge their objects, no policy counts as another: a maximum would
- * delete what it was never meant for. */
+/* Refuses if a bucket of both has a policy in @a, and another or none in @b. A
+ * maximum would delete what it was never meant for. */
 static int check_alike(const struct site_items *a, const struct site_items *b,
-                       bool merges, struct err *err)
+                       struct err *err)
 {
     for (size_t i = 0; i < a->count; i++) {
-        const struct site_item *rules = &a->list[i], *other;
-        if (site_kind_of(rules->name) != SITE_RULES) {
-            continue;
-        }
-        other = site_find(b, rules->name);
-        if (!is_same_policy(rules, other) &&
-            (other != NULL ||
-             (merges &&
-              site_find_note(b, SITE_BUCKET, site_subject(rules)) != NULL))) {
+        const struct site_item *rules = &a->list[i];
+        if (site_kind_of(rules->name) == SITE_RULES &&
+            site_find_note(b, SITE_BUCKET, site_subject(rules)) != NULL &&
+            !site_rules_are_equal(rules, site_find(b, rules->name))) {
             return err_set(err, ERR_PRECONDITION,
                            "bucket %.*s: its rules differ between the sites; "
                            "first apply the same policy file at each, or, if "
@@ -173,8 +170,8 @@ int site_rules_offer(struct store *store, struct buf *out, struct err *err)
     return rc;
 }
 
-static int read_offer(struct s3_client *client, struct site_items *out,
-                      struct err *err)
+int site_rules_fetch(struct s3_client *client, struct site_items *out,
+                     struct err *err)
 {
     struct buf body = {0};
     int rc = s3_client_ask(client, "GET", SITE_RULES_PATH, NULL, &body, err);
@@ -187,86 +184,6 @@ static int read_offer(struct s3_client *client, struct site_items *out,
     return rc;
 }
 
-static int fetch_from(struct store *store, const struct site *site,
-                      struct site_items *out, struct err *err)
-{
-    struct s3_client *client = NULL;
-    int rc = site_client(store, site, &client, err);
-
-    if (rc == 0) {
-        rc = read_offer(client, out, err);
-    }
-    s3_client_free(client);
-    return rc == 0 ? 0 : err_wrap(err, ERR_PRECONDITION, "%s", site->url);
-}
-
-/* Says what each site will delete by the rules that only others have. */
-static void foresee(struct store *store, const struct site_state *s,
-                    const struct site_items *const ring[SITES_MAX],
-                    struct buf *lines)
-{
-    const struct site *sites[SITES_MAX] = {s->own, s->next, s->previous};
-    struct site_preview p = {.store = store,
-                             .own = s->own,
-                             .began_ms = clock_mono_ms(),
-                             .lines = lines};
-
-    for (size_t i = 0; i < SITES_MAX; i++) {
-        const struct site_items *first = ring[(i + 1) % SITES_MAX];
-        for (size_t n = 1; n < SITES_MAX && sites[i] != NULL; n++) {
-            const struct site_items *from = ring[(i + n) % SITES_MAX];
-            for (size_t k = 0; k < from->count; k++) {
-                const struct site_item *rules = &from->list[k];
-                if (site_kind_of(rules->name) == SITE_RULES &&
-                    site_find(ring[i], rules->name) == NULL &&
-                    (from == first || site_find(first, rules->name) == NULL)) {
-                    site_preview_rules(&p, sites[i], site_text(rules));
-                }
-            }
-        }
-    }
-}
-
-static int check_group(struct store *store, const struct site_state *s,
-                       struct buf *lines, struct err *err)
-{
-    struct site_items next = {.count = 0}, previous = {.count = 0};
-    const struct site_items *ring[SITES_MAX] = {&s->present, &next, &previous};
-    int rc;
-
-    if (s->next == NULL) {
-        return err_set(err, ERR_PRECONDITION, SITE_NO_GROUP);
-    }
-    rc = fetch_from(store, s->next, &next, err);
-    if (rc == 0 && s->previous != NULL) {
-        rc = fetch_from(store, s->previous, &previous, err);
-    }
-    for (size_t i = 0; i < SITES_MAX && rc == 0; i++) {
-        rc = check_alike(ring[i], ring[(i + 1) % SITES_MAX], false, err);
-    }
-    if (rc == 0) {
-        foresee(store, s, ring, lines);
-    }
-    site_items_free(&next);
-    site_items_free(&previous);
-    return rc;
-}
-
-int site_rules_share(struct store *store, struct buf *lines, struct err *err)
-{
-    struct site_state s = {.own = NULL};
-    int rc = site_state_read(store, false, &s, err);
-
-    if (rc == 0 && !site_rules_are_shared(&s.stored)) {
-        rc = check_group(store, &s, lines, err);
-    }
-    site_state_free(&s);
-    if (rc != 0) {
-        return rc;
-    }
-    return site_set_note(store, SITE_SHARING, "", "rules", err);
-}
-
 static bool is_group(const struct site_items *items)
 {
     for (size_t i = 0; i < items->count; i++) {
@@ -277,30 +194,22 @@ static bool is_group(const struct site_items *items)
     return false;
 }
 
-int site_rules_join(struct store *store, const struct site_state *here,
-                    struct s3_client *client, const struct site_items *there,
-                    struct site_items *first, struct err *err)
+int site_rules_join(const struct site_state *here, struct s3_client *client,
+                    const struct site_items *there, struct err *err)
 {
-    struct site_items theirs = {.count = 0};
-    int rc = 0;
+    [[gnu::cleanup(site_items_free)]] struct site_items theirs = {};
 
     if (is_group(there) && !site_rules_are_shared(there)) {
         return err_set(err, ERR_PRECONDITION,
-                       "the site group does not share rules yet; first run "
-                       "godwit site share-rules at one of its sites");
+                       "the site group does not share its rules yet; upgrade "
+                       "one of its sites, and wait until all are synced");
     }
-    if (read_offer(client, &theirs, err) != 0) {
-        rc = err_wrap(err, ERR_PRECONDITION, "the other cluster");
+    if (site_rules_fetch(client, &theirs, err) != 0) {
+        return err_wrap(err, ERR_PRECONDITION, "the other cluster");
     }
-    if (rc == 0) {
-        rc = check_alike(&here->present, &theirs, true, err);
-    }
-    if (rc == 0) {
-        rc = check_alike(&theirs, &here->present, true, err);
-    }
-    site_make_note(SITE_SHARING, "", "rules", store_date_ms(store), first);
-    site_items_free(&theirs);
-    return rc;
+    int rc = check_alike(&here->present, &theirs, err);
+
+    return rc != 0 ? rc : check_alike(&theirs, &here->present, err);
 }
 
 /* ---- applying ---- */
@@ -349,100 +258,47 @@ int site_rules_apply(struct store *store, const char *bucket,
     return rc;
 }
 
-/* ---- warnings ---- */
+/* ---- alarms ---- */
 
-int site_rules_unbound(struct store *store, struct buf *urls, struct err *err)
+static bool is_unsettled(const struct site_item *rules)
 {
-    struct meta_remote *remotes = NULL;
-    size_t count = 0;
-    bool shared = false;
-    int rc = meta_site_has(store->meta, SITE_SHARING_NAME, &shared, err);
+    struct json_tree *tree = json_tree_of(site_text(rules));
+    bool is = false;
 
-    if (rc != 0 || shared) {
-        return rc;
+    JSON_EACH (rule, json_tree_root(tree), "rules") {
+        is = is || json_is_text(rule, "name", SITE_UNSETTLED_RULE);
     }
-    rc = meta_remotes(store->meta, &remotes, &count, err);
-    for (size_t i = 0; i < count; i++) {
-        if (site_owns_remote(&remotes[i])) {
-            buf_printf(urls, "%s%s", urls->len > 0 ? " and " : "",
-                       remotes[i].url);
-        }
-    }
-    meta_remotes_free(remotes, count);
-    return rc;
+    json_tree_free(tree);
+    return is;
 }
 
-uint64_t site_rules_digest(const struct site_items *items)
+void site_rules_report(const struct site_state *s, const char *obstacle)
 {
-    uint64_t sum = 0;
+    const struct site_item *refused = nullptr, *unsettled = nullptr;
 
-    for (size_t i = 0; i < items->count; i++) {
-        if (site_kind_of(items->list[i].name) == SITE_RULES) {
-            sum += site_digest(&items->list[i]);
-        }
-    }
-    return sum;
-}
-
-/* Returns the first rules in @a that @b does not have, or NULL. */
-static const struct site_item *find_unmatched(const struct site_items *a,
-                                              const struct site_items *b)
-{
-    for (size_t i = 0; i < a->count; i++) {
-        const struct site_item *rules = &a->list[i];
-        if (site_kind_of(rules->name) == SITE_RULES &&
-            !is_same_policy(rules, site_find(b, rules->name))) {
-            return rules;
-        }
-    }
-    return NULL;
-}
-
-void site_rules_compare(const struct site_state *s, const struct site *site,
-                        struct s3_client *client, struct buf *differences)
-{
-    struct site_items theirs = {.count = 0};
-    bool is_read =
-        client != NULL && read_offer(client, &theirs, &(struct err){{0}}) == 0;
-    const struct site_item *rules = find_unmatched(&s->present, &theirs);
-
-    if (rules == NULL) {
-        rules = find_unmatched(&theirs, &s->present);
-    }
-    if (rules != NULL) {
-        buf_printf(differences, "%s%s %s, first for bucket %.*s.",
-                   differences->len > 0 ? " " : "", site->url,
-                   is_read ? "has other rules"
-                           : "cannot be asked, and may have other rules",
-                   bucket_length(rules), site_subject(rules));
-    }
-    site_items_free(&theirs);
-}
-
-void site_rules_advise(const struct buf *differences)
-{
-    if (differences->len > 0) {
-        alarm_raise(&unshared_alarm, 0, "%s", (const char *)differences->data);
-    } else {
-        alarm_clear(&unshared_alarm, 0);
-    }
-}
-
-void site_rules_report(const struct site_state *s)
-{
-    bool shared = s != NULL && site_rules_are_shared(&s->stored);
-
-    if (s == NULL || shared) {
-        alarm_clear(&unshared_alarm, 0);
-    }
-    for (size_t i = 0; shared && i < s->stored.count; i++) {
+    for (size_t i = s != nullptr ? s->stored.count : 0; i-- > 0;) {
         const struct site_item *item = &s->stored.list[i];
-        if (site_kind_of(item->name) == SITE_RULES && site_exists(item) &&
-            item->trouble != NULL) {
-            alarm_raise(&refused_alarm, 0, "Bucket %.*s: %s.",
-                        bucket_length(item), site_subject(item), item->trouble);
-            return;
+        if (site_kind_of(item->name) == SITE_RULES && site_exists(item)) {
+            refused = item->trouble != nullptr ? item : refused;
+            unsettled = is_unsettled(item) ? item : unsettled;
         }
     }
-    alarm_clear(&refused_alarm, 0);
+    if (refused != nullptr) {
+        alarm_raise(&refused_alarm, 0, "Bucket %.*s: %s.",
+                    bucket_length(refused), site_subject(refused),
+                    refused->trouble);
+    } else {
+        alarm_clear(&refused_alarm, 0);
+    }
+    if (obstacle != nullptr) {
+        alarm_raise(&differ_alarm, 0,
+                    "No rules are shared until each site has the same policy "
+                    "for %s.",
+                    obstacle);
+    } else if (unsettled != nullptr) {
+        alarm_raise(&differ_alarm, 0, "The first such bucket is %.*s.",
+                    bucket_length(unsettled), site_subject(unsettled));
+    } else {
+        alarm_clear(&differ_alarm, 0);
+    }
 }

@@ -13,6 +13,7 @@
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/revocation.h"
 #include "store/remotes/sites/site_ledger.h"
+#include "store/remotes/sites/site_owners.h"
 #include "store/remotes/sites/site_rules.h"
 #include "store/remotes/sites/site_secret.h"
 #include "store/store.h"
@@ -22,9 +23,11 @@
 /* ---- names and values ---- */
 
 static const char *const prefixes[SITE_KINDS] = {
-    "account\n", "user\n",    "group\n",    "member\n",        "key\n",
-    "bucket\n",  "setting\n", "rules\n",    "site\n",          "ca\n",
-    "address\n", "able\n",    "rotation\n", SITE_SHARING_NAME, "replaced\n"};
+    "account\n", "user\n", "group\n", "member\n", "key\n", "bucket\n",
+    "setting\n", "rules\n", "site\n", "ca\n", "address\n", "able\n",
+    "rotation\n", SITE_SHARING_NAME, "replaced\n",
+    /* It sorts before the items that it concerns, so it arrives first. */
+    "for\n"};
 
 enum site_kind site_kind_of(const char *name)
 {
@@ -314,6 +317,12 @@ static bool is_local_change(const struct site_state *s,
     if (verdict != SITE_NO_VERDICT) {
         return verdict == SITE_PRESENT_WINS;
     }
+    /* No account gives way to an earlier one of its name. */
+    if (site_kind_of(stored->name) == SITE_ACCOUNT &&
+        site_epoch(stored) != site_epoch(present) &&
+        site_find_note(&s->present, SITE_USER, site_subject(stored)) != NULL) {
+        return site_epoch(present) > site_epoch(stored);
+    }
     /* A site may be restored to a time before the group shared its rules. */
     if (site_kind_of(stored->name) == SITE_RULES && stored->seen == 0 &&
         (site_exists(stored) || s->is_first_for_rules)) {
@@ -441,6 +450,7 @@ void site_compare(const struct site_state *s, uint64_t now_ms,
             compare_new(s, present, now_ms, record);
         }
     }
+    site_owners_correct(s, record, wanted);
 }
 
 /* Returns the name of the item for a setting of @bucket, or NULL. Free it. */

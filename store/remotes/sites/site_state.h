@@ -48,7 +48,6 @@ struct store;
 /* The remote that connects to a site is named with this prefix, followed by the
  * site's id. */
 #define SITE_REMOTE_PREFIX "site-"
-#define SITE_SHARING_NAME "sharing\n"
 #define SITE_FIELDS_MAX 4
 #define SITE_NO_GROUP "this cluster is in no site group"
 
@@ -70,6 +69,7 @@ enum site_kind {
     SITE_ROTATION, /* a note without an ID: the last order to rotate */
     SITE_SHARING,  /* a note without an ID: the sites share rules */
     SITE_REPLACED, /* a note whose ID is the digest of replaced rules */
+    SITE_OWNERS,   /* a note whose ID is an item's name (site_owners.h) */
     /* The number of kinds. This value also stands for any kind that this
      * release does not know. An item of such a kind is passed on to other
      * sites, but has no effect here. */
@@ -187,7 +187,8 @@ uint64_t site_seen(uint64_t present, uint64_t applying);
  *   date.
  *
  * A key whose secret cannot be decrypted is never recorded. It gets the group's
- * value, if there is one. The ledger overrules all this (site_ledger.h). */
+ * value, if there is one. The ledger overrules all this (site_ledger.h), and
+ * so do the owners (site_owners.h). */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
 
@@ -221,11 +222,20 @@ bool site_shares_setting(uint64_t kind);
 
 /* ---- site_namesakes.c ---- */
 
-/* At a join, a user, a group, a role or a managed policy of this cluster gives
- * way to its namesake. Returns ERR_PRECONDITION if somebody would get other
- * rights by that, apart from a user's own policies. */
-int site_judge_namesake(const struct site_item *own,
-                        const struct site_item *theirs, struct err *err);
+/* At a join, a user, group, role, managed policy or key among the items @here
+ * gives way to its namesake among those @there. Returns ERR_PRECONDITION if
+ * somebody would get other rights by that. */
+int site_validate_namesake(const struct site_item *own,
+                           const struct site_items *here,
+                           const struct site_item *theirs,
+                           const struct site_items *there, struct err *err);
+/* Returns true if the user, group, role or policy @next grants other rights
+ * than
+ * @old, or is in a further group. Each is among the items that follow it. */
+bool site_gains_rights(const struct site_item *old,
+                       const struct site_items *old_items,
+                       const struct site_item *next,
+                       const struct site_items *next_items);
 /* If the record @theirs is a namesake's, and lacks the inactive keys or the
  * disabled state of @own, this writes it with those to the empty @out, and
  * returns true. */

@@ -13,8 +13,6 @@
 #include "meta/meta.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/replication/command_link.h"
-#include "policy/store_policy.h"
-#include "store/documents/bucket_policy.h"
 #include "store/keys/remote.h"
 #include "store/remotes/sites/site_group.h"
 #include "store/remotes/sites/site_ledger.h"
@@ -26,8 +24,6 @@
 
 #define ANSWER_MS 10000
 #define ERASURES_NAMED_MAX 100 /* more would not be read */
-#define BUCKETS_NAMED_MAX 20
-#define BUCKETS_PAGE 200
 
 /* What a site says of itself. */
 struct report {
@@ -80,8 +76,9 @@ static int report_own(struct store *store, const struct site_state *s,
     site_ledger_unmerged(s, &record);
     out->reached = true;
     out->digest = digest_of_items(&s->stored);
-    out->backlog.owed +=
-        record.count + wanted.count + site_rotation_owed(store, s);
+    out->backlog.owed += record.count + wanted.count +
+                         site_rotation_owed(store, s) +
+                         !site_rules_are_shared(&s->stored);
     /* A bucket comes first, and its trouble explains that of its settings. */
     for (size_t i = wanted.count; i-- > 0;) {
         const struct site_item *item =
@@ -362,57 +359,6 @@ static int name_own_erasures(struct store *store, const char *url,
     return rc;
 }
 
-static int has_rules_that_lock(struct store *store, const char *name, bool *has,
-                               struct err *err)
-{
-    struct meta_bucket bucket = {.owner = NULL};
-    int rc = meta_bucket_get(store->meta, name, &bucket, err);
-    struct store_policy *policy = rc == 0 ? policy_of_bucket(&bucket) : NULL;
-
-    *has = policy != NULL && store_policy_locks(policy);
-    store_policy_free(policy);
-    meta_bucket_free(&bucket);
-    return rc == ERR_NO_BUCKET ? 0 : rc;
-}
-
-/* Only the site that has sent a rule's lock ends it, and the link for that is
- * about to go. */
-static int name_lasting_locks(struct store *store, struct buf *lines,
-                              struct err *err)
-{
-    char after[META_BUCKET_MAX + 1] = "";
-    size_t count = BUCKETS_PAGE, found = 0;
-    struct buf names = {0};
-    int rc = 0;
-
-    while (rc == 0 && count == BUCKETS_PAGE) {
-        struct meta_bucket *page = NULL;
-        count = 0;
-        rc = meta_buckets_told(store->meta, after, BUCKETS_PAGE, &page, &count,
-                               err);
-        for (size_t i = 0; i < count; i++) {
-            bool has = false;
-            snprintf(after, sizeof after, "%s", page[i].name);
-            rc = rc == 0 ? has_rules_that_lock(store, after, &has, err) : rc;
-            if (has && ++found <= BUCKETS_NAMED_MAX) {
-                buf_printf(&names, "%s%s", found > 1 ? ", " : "", after);
-            }
-            meta_bucket_free(&page[i]);
-        }
-        free(page);
-    }
-    if (found > 0) {
-        buf_printf(lines,
-                   "the locks that rules have put on replicas no longer end "
-                   "with those rules; when a rule ends, lift its holds at each "
-                   "site with PutObjectLegalHold. Buckets: %s%s\n",
-                   (const char *)names.data,
-                   found > BUCKETS_NAMED_MAX ? " and more" : "");
-    }
-    buf_free(&names);
-    return rc;
-}
-
 int site_leave(struct store *store, const char *id, bool force,
                struct buf *lines, struct err *err)
 {
@@ -437,9 +383,6 @@ int site_leave(struct store *store, const char *id, bool force,
     }
     if (rc == 0) {
         rc = name_own_erasures(store, s.own->url, lines, err);
-    }
-    if (rc == 0) {
-        rc = name_lasting_locks(store, lines, err);
     }
     if (rc == 0 && id != NULL && strcmp(id, s.own->id) != 0) {
         buf_str(

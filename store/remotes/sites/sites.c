@@ -32,11 +32,13 @@
 #include "store/jobs/jobs.h"
 #include "store/remotes/sites/site_group.h"
 #include "store/remotes/sites/site_ledger.h"
+#include "store/remotes/sites/site_owners.h"
 #include "store/remotes/sites/site_renames.h"
 #include "store/remotes/sites/site_rotation.h"
 #include "store/remotes/sites/site_rules.h"
 #include "store/remotes/sites/site_secret.h"
 #include "store/remotes/sites/site_state.h"
+#include "store/remotes/sites/site_upgrade.h"
 #include "store/store.h"
 
 #define ALONE_MS 1000 /* between looks at the catalogue's revision */
@@ -82,12 +84,9 @@ struct sites {
     struct store *store;
     struct job *job;
     uint64_t revision; /* of the catalogue at the last round */
-    bool member;
-    bool live; /* store_may_send, at the last round */
+    bool member;       /* at the last round */
+    bool live;         /* store_may_send, at the last round */
     bool has_compared, has_compared_rules; /* since this server started */
-    /* Unless the sites share rules: a digest of this site's when they were last
-     * compared with the others', and when to compare them again. */
-    uint64_t rules, rules_ms;
     bool caught_up;    /* all sites' items were fetched and applied */
     unsigned fails;    /* rounds in a row that left something undone */
     uint64_t again_ms; /* when to look again even if nothing changes */
@@ -247,7 +246,7 @@ static size_t send_all(struct sites *s, const struct site_state *state)
 void site_clear_alarm(void)
 {
     alarm_clear(&behind_alarm, 0);
-    site_rules_report(NULL);
+    site_rules_report(NULL, NULL);
     alarm_clear(&keys_alarm, 0);
     alarm_clear(&silent_alarm, 0);
 }
@@ -289,47 +288,14 @@ static bool catch_up(struct sites *s, const struct site_state *state,
     return again;
 }
 
-/* ---- rules that are not shared ---- */
-
-static void compare_rules(struct sites *s, const struct site_state *state)
-{
-    uint64_t rules = site_rules_digest(&state->present);
-    struct buf differences = {0};
-    size_t n = 0;
-
-    if (site_rules_are_shared(&state->stored) ||
-        (rules == s->rules && !job_is_due(s->job, s->rules_ms))) {
-        return;
-    }
-    s->rules = rules;
-    s->rules_ms = job_clock_ms() + ASK_MS / 2;
-    for (size_t i = 0; i < state->site_count && job_goes_on(s->job); i++) {
-        const struct site *site = &state->sites[i];
-        struct s3_client *client = NULL;
-        if (!site->member || site == state->own) {
-            continue;
-        }
-        if (peer_of(s, n++, site)->fails == 0) {
-            (void)site_client(s->store, site, &client, &(struct err){{0}});
-        } else {
-            s->rules_ms = 0; /* It is asked as soon as it is back. */
-        }
-        job_use_client(s->job, client);
-        site_rules_compare(state, site, client, &differences);
-        job_use_client(s->job, NULL);
-        s3_client_free(client);
-    }
-    site_rules_advise(&differences);
-    buf_free(&differences);
-}
-
 /* ---- applying ---- */
 
 /* Returns true if it has failed. */
 static bool apply_one(struct sites *s, const struct site_state *state,
                       const struct site_item *item)
 {
-    const char *before = site_find(&state->stored, item->name)->trouble;
+    const struct site_item *stored = site_find(&state->stored, item->name);
+    const char *before = stored != NULL ? stored->trouble : NULL;
     struct site_items result = {.count = 0};
     struct site_item *copy = site_copy(item, &result);
     struct err err = {{0}};
@@ -350,6 +316,16 @@ static bool apply_one(struct sites *s, const struct site_state *state,
     return rc != 0;
 }
 
+/* Returns true if @item ends something that a namesake would inherit. */
+static bool goes_first(const struct site_state *state,
+                       const struct site_item *item)
+{
+    enum site_kind kind = site_kind_of(item->name);
+
+    return site_exists(item) ? site_owners_ends_policy(state, item)
+                             : kind == SITE_KEY || kind == SITE_MEMBER;
+}
+
 /* Creates things before what needs them, and deletes them in the opposite
  * order. Returns how many items could not be applied. */
 static size_t apply_all(struct sites *s, const struct site_state *state,
@@ -357,6 +333,11 @@ static size_t apply_all(struct sites *s, const struct site_state *state,
 {
     size_t failed = 0;
 
+    for (size_t n = 0; n < wanted->count && job_goes_on(s->job); n++) {
+        if (goes_first(state, &wanted->list[n])) {
+            failed += apply_one(s, state, &wanted->list[n]);
+        }
+    }
     for (int pass = 0; pass < 2 * SITE_SITE; pass++) {
         bool creates = pass < SITE_SITE;
         int kind = creates ? pass : 2 * SITE_SITE - 1 - pass;
@@ -364,7 +345,7 @@ static size_t apply_all(struct sites *s, const struct site_state *state,
             const struct site_item *item =
                 &wanted->list[creates ? n : wanted->count - 1 - n];
             if ((int)site_kind_of(item->name) == kind &&
-                (item->value.len > 0) == creates) {
+                (item->value.len > 0) == creates && !goes_first(state, item)) {
                 failed += apply_one(s, state, item);
             }
         }
@@ -514,6 +495,24 @@ static int dissolve(struct sites *s, const struct site_state *state,
 
 /* ---- a round ---- */
 
+/* Returns true if the group has yet to share its rules. */
+static bool follow_rules(struct sites *s, const struct site_state *state)
+{
+    bool shared = site_rules_are_shared(&state->stored);
+    struct err err = {};
+    int rc = 0;
+
+    if (!shared && s->live && find_unreachable(s, state) == NULL) {
+        rc = site_upgrade(s->store, s->job, state, &err);
+    }
+    if (rc != 0) {
+        log_errf(LOG_WARN, "the sites do not share their rules yet", "%s",
+                 err.text);
+    }
+    site_rules_report(state, rc == ERR_BAD_INPUT ? err.text : NULL);
+    return !shared;
+}
+
 /* Sets *@left to the number of things that must be tried again. */
 static int settle(struct sites *s, const struct site_state *state, size_t *left,
                   struct err *err)
@@ -521,7 +520,6 @@ static int settle(struct sites *s, const struct site_state *state, size_t *left,
     struct site_items record = {.count = 0}, wanted = {.count = 0};
     int rc = admit_members(s, state, err);
 
-    site_rules_report(state);
     site_renames_pending(state, &record);
     if (rc == 0 && record.count > 0) {
         rc = site_store(s->store, &record, err);
@@ -544,11 +542,19 @@ static int settle(struct sites *s, const struct site_state *state, size_t *left,
     if (rc == 0) {
         size_t unapplied = apply_all(s, state, &wanted);
         *left = unapplied + link_all(s, state, true);
-        *left += s->live ? send_all(s, state) : 0;
+        /* A cluster that is joined must get the list of sites together with
+         * what this round has recorded, and so only in the next one. */
+        if (!s->member) {
+            *left += 1;
+        } else if (s->live) {
+            *left += send_all(s, state);
+        }
         if (!s->caught_up && catch_up(s, state, unapplied) && *left == 0) {
             *left = 1;
         }
-        compare_rules(s, state);
+        if (follow_rules(s, state) && *left == 0) {
+            *left = 1;
+        }
         rc = part(s, state, false, err);
     }
     site_items_free(&record);
@@ -563,18 +569,18 @@ static void look(struct sites *s)
     size_t left = 0;
     int rc = site_state_read(s->store, false, &state, &err);
 
-    s->member = state.next != NULL;
-    if (rc == 0 && !s->member) {
+    if (rc == 0 && state.next == NULL) {
         s->has_compared = s->has_compared_rules = true;
     }
     state.is_first = !s->has_compared;
     state.is_first_for_rules = !s->has_compared_rules;
-    if (rc == 0 && s->member) {
+    if (rc == 0 && state.next != NULL) {
         rc = state.locked ? err_set(&err, ERR_UNAVAILABLE, SITE_LOCKED)
                           : settle(s, &state, &left, &err);
     } else if (rc == 0 && state.stored.count > 0) {
         rc = dissolve(s, &state, &err);
     }
+    s->member = state.next != NULL;
     /* A cluster that joins later fetches all items then. */
     s->caught_up = s->caught_up || (rc == 0 && !s->member);
     if (rc == 0 && !s->member) {
@@ -590,8 +596,8 @@ static void look(struct sites *s)
     metric_set(s->unsettled, state.stored.count > 0 ? (int64_t)left : 0);
     s->fails = left > 0 ? s->fails + 1 : 0;
     s->again_ms =
-        left > 0 ? job_clock_ms() +
-                       rng_pause_ms(s->fails - 1, AGAIN_MIN_MS, AGAIN_MAX_MS)
+        left > 0    ? job_clock_ms() +
+                          rng_pause_ms(s->fails - 1, AGAIN_MIN_MS, AGAIN_MAX_MS)
         : s->member ? job_clock_ms() + ASK_MS
                     : s->all_ms;
     site_state_free(&state);

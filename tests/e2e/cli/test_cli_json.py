@@ -77,7 +77,7 @@ move start far old | move status | ~move cutover far old --frozen
 catalogue follow far/cold/copy | catalogue follow | catalogue follow --stop | remote rm far
 catalogue rehearse | kms root confirm
 catalogue backup --output backup | catalogue shrink | catalogue resume --yes | kms root rotate
-site ls | !site join {far.endpoint} --access-key none --secret-key-file text | !site share-rules | !site rotate | !site leave
+site ls | !site join {far.endpoint} --access-key none --secret-key-file text | !site rotate | !site leave
 """
 STOPPED = """
 verify --drives 8 | catalogue backup --output later | catalogue restore --from later --force --dry-run

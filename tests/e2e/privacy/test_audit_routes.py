@@ -122,7 +122,6 @@ def change_sites(call, far):
     call("POST site", {"url": far.endpoint, "region": "us-east-1", "access_key": far.credentials[0],
                        "secret": far.credentials[1], "own_url": call.store.endpoint})
     wait_until_synced(Site(call.store), Site(far))
-    call("POST site/rules")
     call("POST site/rotate")
     call("DELETE site?force=true")
 

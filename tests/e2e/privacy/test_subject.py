@@ -123,7 +123,7 @@ def test_rules_and_erasures_reach_the_devices_of_another_site(tmp_path):
         versioned_bucket(far)
         (tmp_path / "secret").write_text(near.credentials[1])
         joined = run(far, "site", "join", near.endpoint, "--access-key", near.credentials[0],
-                     "--secret-key-file", tmp_path / "secret", "--share-rules")
+                     "--secret-key-file", tmp_path / "secret")
         assert joined.returncode == 0, joined.stderr
         s3, d = near.client(), Device(tmp_path, far, "--reveal-subject", "person")
         try:

@@ -10,7 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 import boto3
 import pytest
 
+from rig.access.revoking import DENIED, GONE, add_user, answer, keys_of
 from rig.access.users import code
+from rig.jobs import run_job
 from rig.remotes.site_group import Site, wait_until_synced
 from rig.util import eventually
 
@@ -97,6 +99,79 @@ def test_a_first_join_refuses_namesakes_that_grant_other_rights(sites):
     iam(b).create_policy_version(PolicyArn=arn, SetAsDefault=True,
                                  PolicyDocument=json.dumps(json.loads(policy("*")), indent=1))
     b.join(a)
+
+
+def test_a_join_gives_no_key_the_rights_of_its_users_namesake(sites):
+    def refusal():
+        return " ".join(b.join(a, check=False, text=True).stderr.split())
+
+    a, b = sites
+    add_user(a.server, "/app")
+    add_user(b.server, "/app", granted=False)
+    assert "user app grants different rights" in refusal()
+    b.cli("user", "policy", "/app", "--attach", "readwrite")
+    for site in sites:
+        iam(site).create_group(GroupName="admins")
+    for site in sites:
+        iam(site).add_user_to_group(GroupName="admins", UserName="app")
+        assert "user app grants different rights" in refusal()
+        iam(site).remove_user_from_group(GroupName="admins", UserName="app")
+    a.s3.create_bucket(Bucket="payroll")
+    a.s3.put_bucket_policy(Bucket="payroll", Policy=policy(
+        "payroll/*", Principal={"AWS": f"arn:aws:iam::{account(a)}:user/app"}))
+    key = iam(b).create_access_key(UserName="app")["AccessKey"]["AccessKeyId"]
+    assert "user app has rights in a bucket of only one cluster" in refusal()
+    b.cli("key", "rm", key)
+    for site, flags in (a, ()), (b, ("--expires", "1d")):
+        site.cli("key", "add", "/app", "--access-key", "BRIEF", "--secret-key", "brief-secret", *flags)
+    assert "access key BRIEF has another policy, expiry or state" in refusal()
+
+
+def test_a_namesake_inherits_nothing_from_a_site_that_was_cut_off(sites):
+    def add_key(site, user, name):
+        site.cli("key", "add", user, "--access-key", keys_of(name)[0], "--secret-key", keys_of(name)[1])
+
+    a, b = sites
+    a.s3.create_bucket(Bucket="bkt")
+    for name in "/ann", "firm":
+        add_user(a.server, name)
+    add_user(a.server, "/bob", granted=False)
+    for group in "staff", "night":
+        iam(a).create_group(GroupName=group)
+    iam(a).create_policy(PolicyName="app", PolicyDocument=policy("menu/*"))
+    b.join(a)
+    wait_until_synced(a, b)
+    arns = {site: f"arn:aws:iam::{account(site)}:policy/app" for site in sites}
+    a.line.down = b.line.down = True
+    for name in "/ann", "firm":
+        a.cli("user", "rm", name)
+        add_user(a.server, name)
+        add_key(b, name, name + "-late")
+    iam(a).delete_group(GroupName="night")
+    iam(a).create_group(GroupName="night")
+    iam(a).delete_policy(PolicyArn=arns[a])
+    iam(a).create_policy(PolicyName="app", PolicyDocument=policy("*"))
+    iam(b).add_user_to_group(GroupName="staff", UserName="ann")
+    iam(b).add_user_to_group(GroupName="night", UserName="bob")
+    iam(b).attach_user_policy(UserName="bob", PolicyArn=arns[b])
+    iam(b).create_user(UserName="twin")
+    add_key(b, "/twin", "twin-weak")
+    run_job(b.server, "sites")
+    add_user(a.server, "/twin")
+    run_job(a.server, "sites")
+    a.line.down = False  # At first, only the site with the namesakes gets news.
+    eventually(lambda: b"TWIN-WEAK" in a.server.raw().request(
+        "GET", path="/-/site/items", query={"stored": "true"}).body, timeout=120)
+    run_job(a.server, "sites")
+    late = "ann-late", "firm-late", "twin-weak"
+    assert [answer(a.server, keys_of(name)) for name in late] == [GONE] * 3
+    b.line.down = False
+    wait_until_synced(a, b)
+    for site in sites:
+        assert [answer(site.server, keys_of(name)) for name in late] == [GONE] * 3
+        assert [answer(site.server, keys_of(name)) for name in ("ann", "firm", "twin", "bob")] == ["OK", "OK", "OK", DENIED]
+        assert [iam(site).get_group(GroupName=group)["Users"] for group in ("staff", "night")] == [[], []]
+        assert iam(site).list_attached_user_policies(UserName="bob")["AttachedPolicies"] == []
 
 
 def test_a_later_setting_wins_although_it_changed_nothing_at_its_site(sites):

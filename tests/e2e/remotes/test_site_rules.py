@@ -10,6 +10,7 @@ import pytest
 
 from rig import server
 from rig.access.revoking import GONE, add_user, answer, iam, keys_of
+from rig.access.users import code
 from rig.remotes.site_group import Site, wait_until_synced
 from rig.s3.s3http import S3
 from rig.util import eventually
@@ -53,10 +54,6 @@ def keys_at(site, user):
             for key in site.admin("GET", "keys", {"user": "/" + user})["keys"]}
 
 
-def advises(site):
-    return b"godwit site share-rules" in site.cli("status", check=False).stdout
-
-
 @contextlib.contextmanager
 def cut_off(a, b):
     a.line.down = b.line.down = True
@@ -77,6 +74,8 @@ def leave(a, b):
 def out_of_group(a, b):
     leave(a, b)
     yield
+    for site in a, b:  # A removal or a rename has changed only one site's rules.
+        site.cli("policy", "rm", "bkt")
     assert b"KEPT" not in b.join(a).stdout
     wait_until_synced(a, b)
 
@@ -91,6 +90,7 @@ def test_a_user_is_the_same_after_a_rename_and_another_after_a_removal(sites, ta
     spare = near.create_access_key(UserName=paused)["AccessKey"]
     wait_until_synced(*sites)
     set_rules(there, only(f"/{kept}", f"/{left}", f"/{twice}"))
+    wait_until_synced(*sites)
     with apart(*sites):
         later = far.create_access_key(UserName=kept)["AccessKey"]
         far.update_access_key(UserName=paused, AccessKeyId=keys_of(paused)[0], Status="Inactive")
@@ -107,25 +107,19 @@ def test_a_user_is_the_same_after_a_rename_and_another_after_a_removal(sites, ta
         assert answer(site.server, (later["AccessKeyId"], later["SecretAccessKey"])) == "OK"
         assert keys_at(site, "new-" + paused) == changed
     assert "OK" not in {answer(site.server, keys_of(paused)) for site in sites}
-    assert rules_of(there) == [only(f"/new-{kept}", f"/{left}:removed", f"/{twice}:removed")]
+    if apart is cut_off:
+        assert rules_of(there) == [only(f"/new-{kept}", f"/{left}:removed", f"/{twice}:removed")]
 
 
-def test_rules_bind_the_other_site_once_they_are_shared(sites):
+def test_rules_bind_the_other_site(sites):
     a, b = sites
     for name in "/ann", "/bob":
         add_user(a.server, name)
-    assert b.url in set_rules(a, only("/ann"))
-    eventually(lambda: advises(a), timeout=120, every=0.3)
-    set_rules(b, only("/bob"))
-    assert b"bucket bkt: its rules differ" in a.cli("site", "share-rules", check=False).stderr
-    b.cli("policy", "rm", "bkt")
-    a.cli("site", "share-rules")
+    set_rules(a, only("/ann"))
     a.s3.put_object(Bucket="bkt", Key="letter", Body=b"x")
     wait_until_synced(a, b)
     assert [S3("127.0.0.1", b.server.port, *keys_of(name)).request("GET", "bkt", "letter").status
             for name in ("ann", "bob")] == [200, 403]
-    assert b.url not in set_rules(a, only("/ann"))
-    eventually(lambda: not advises(a), timeout=120, every=0.3)
 
 
 def test_a_change_ends_only_the_holds_that_it_knows(sites):
@@ -144,14 +138,32 @@ def test_a_change_ends_only_the_holds_that_it_knows(sites):
     eventually(lambda: held() == [False, False], timeout=120)
 
 
+@pytest.mark.parametrize("lock", [{"hold": True}, {"minimum": "1y"}])
+def test_a_rules_lock_ends_at_once_although_a_site_is_away(sites, lock):
+    """The site that will be away has the rule first, and is first to send what follows from it."""
+    a, b = sites
+    version = {"Bucket": "bkt", "Key": "brief"}
+    version["VersionId"] = a.s3.put_object(**version, Body=b"x")["VersionId"]
+    wait_until_synced(a, b)
+    set_rules(b, {"name": "court", "prefix": "brief", "retention": lock})
+    wait_until_synced(a, b)
+    assert [code(site.s3.delete_object, **version) for site in sites] == ["AccessDenied"] * 2
+    a.cli("link", "check", "bkt")
+    wait_until_synced(a, b)
+    with cut_off(a, b):
+        a.cli("policy", "rm", "bkt")
+        a.s3.delete_object(**version)
+    assert "Versions" not in b.s3.list_object_versions(Bucket="bkt", Prefix="brief")
+
+
 def test_a_join_shares_rules_unless_they_differ(sites):
     a, b = sites
     leave(a, b)
     set_rules(b, only("root"))
-    said = b.join(a, "--share-rules", check=False).stderr
+    said = b.join(a, check=False).stderr
     assert b"its rules differ" in said and b"godwit policy rm" in said
     set_rules(a, only("root"))
-    b.join(a, "--share-rules")
+    b.join(a)
     wait_until_synced(a, b)
     set_rules(a, only("/ann"))
     wait_until_synced(a, b)

@@ -7,6 +7,8 @@ import contextlib
 import pytest
 
 from rig import server
+from rig.access.revoking import add_user, keys_of
+from rig.access.users import code
 from rig.jobs import run_job
 from rig.releases.release import LAST
 from rig.remotes.site_group import Site, wait_until_synced
@@ -72,34 +74,6 @@ def paused(job, *sites):
         site.cli("job", "resume", job)
 
 
-def test_status_names_a_site_while_its_rules_differ(sites):
-    a, b = sites
-    for site in sites:
-        set_rules(site, "plain", maximum("1y"))
-    for site in sites:
-        run_job(site.server, "sites")
-        assert "site-rules-unshared" not in alarms(site.server)
-    b.cli("policy", "rm", "plain")
-    for site, other in (a, b), (b, a):
-        run_job(site.server, "sites")
-        assert "site-rules-unshared" in alarms(site.server)
-        eventually(lambda site=site, url=other.url: f"{url} has other rules" in " ".join(site.cli("status", text=True).stdout.split()))
-
-
-def test_sharing_says_what_each_site_will_delete(sites):
-    a, b = sites
-    with paused("lifecycle", a, b):
-        a.s3.put_object(Bucket="archive", Key="old", Body=b"x")
-        wait_until_synced(a, b)
-        set_rules(b, "archive", maximum("1s"))
-        await_due(b, "archive", "old")
-        run_job(a.server, "timekeeper")
-        said = " ".join(b.cli("site", "share-rules", text=True).stderr.split())
-    assert f"bucket archive gets rules at {a.url} that delete what has expired: 1 of its 1 versions" in said
-    assert f"bucket plain gets rules at {b.url} that delete what has expired: 0 of its 0 versions" in said
-    wait_until_synced(a, b)
-
-
 def check_that_expiry_waits_for_a_hold(a, b, at_end):
     with paused("lifecycle", a, b):
         for key in "held", "free":
@@ -123,6 +97,8 @@ def test_expiry_waits_for_the_locks_of_the_other_site(sites):
 
 def test_expiry_waits_for_newer_rules(sites):
     a, b = sites
+    set_rules(a, "archive", maximum("1s"))
+    wait_until_synced(a, b)
     with paused("sites", b):
         with paused("lifecycle", a, b):
             b.s3.put_object(Bucket="archive", Key="new", Body=b"x")
@@ -177,7 +153,7 @@ def test_a_rule_erases_also_at_the_site_that_comes_second(sites):
     assert keys(b, "brief") == []
 
 
-def test_a_site_that_leaves_names_its_waiting_erasures_and_the_locks_that_stay(sites):
+def test_a_site_that_leaves_names_its_waiting_erasures_and_keeps_no_lock_of_the_others_rule(sites):
     def hold():
         return b.s3.head_object(Bucket="locked", Key="court/parted").get("ObjectLockLegalHoldStatus")
 
@@ -188,11 +164,9 @@ def test_a_site_that_leaves_names_its_waiting_erasures_and_the_locks_that_stay(s
     number = a.admin("POST", "erasures", {"bucket": "locked", "key": "held"})["id"]
     said = a.cli("site", "leave", "--force", text=True).stderr
     assert f"erasure {number} of bucket locked is unfinished" in said
-    assert "no longer end with those rules" in said and "locked" in said.split("Buckets: ")[1] and "brief" not in said
     a.cli("policy", "rm", "locked")
-    b.cli("policy", "rm", "locked")
     assert hold() == "ON"
-    b.s3.put_object_legal_hold(Bucket="locked", Key="court/parted", LegalHold={"Status": "OFF"})
+    b.cli("policy", "rm", "locked")
     assert hold() != "ON"
 
 
@@ -203,6 +177,39 @@ def test_expiry_waits_for_a_site_of_the_last_release(monkeypatch):
         monkeypatch.undo()
         with new_site() as new:
             old.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
-            new.join(old, "--share-rules")
+            new.join(old)
             wait_until_synced(old, new)
             check_that_expiry_waits_for_a_hold(old, new, "delete")
+
+
+@pytest.mark.skipif(bool(LAST.why_not()), reason=LAST.why_not() or "")
+def test_an_upgrade_shares_what_restricts_and_deletes_nothing(monkeypatch):
+    """One site is upgraded, and the other stays with the last release."""
+    staff = {"name": "staff", "privacy": {"sealing": "cluster", "may_open": ["root"]}}
+    monkeypatch.setattr(server, "GODWIT", LAST.program())
+    with new_site() as old, new_site() as new:
+        for bucket in "differs", "alike":
+            old.s3.create_bucket(Bucket=bucket)
+        add_user(old.server, "/eve")
+        new.join(old)
+        wait_until_synced(old, new)
+        for site in old, new:
+            set_rules(site, "alike", maximum("1y"))
+        set_rules(old, "differs", staff)
+        old.s3.put_object(Bucket="differs", Key="record", Body=b"x")
+        wait_until_synced(old, new)
+        with paused("lifecycle", new):
+            set_rules(new, "differs", maximum("1s", "erase"))
+            await_due(new, "differs", "record")
+            monkeypatch.undo()
+            new.server.restart()
+            wait_until_synced(old, new)
+        for site in old, new:
+            expire(site)
+            assert keys(site, "differs") == ["record"] and rules_of(site, "alike") == [maximum("1y")]
+            assert code(site.server.client(*keys_of("eve")).get_object, Bucket="differs", Key="record") == "AccessDenied"
+        eventually(lambda: "site-rules-differ" in alarms(new.server))
+        set_rules(old, "differs", staff)
+        wait_until_synced(old, new)
+        assert rules_of(new, "differs") == [staff]
+        eventually(lambda: "site-rules-differ" not in alarms(new.server))

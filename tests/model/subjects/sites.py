@@ -49,7 +49,7 @@ def start_site(w):
 
 
 def join_command(w, line):
-    return (f"site join {url(w, w.sites.here)} --own-url {url(w, line)} --share-rules "
+    return (f"site join {url(w, w.sites.here)} --own-url {url(w, line)} "
             f"--access-key {w.store.keys[0]} --secret-key-file site.secret" + f" --remote-ca {w.store.ca}" * bool(w.store.ca))
 
 
@@ -237,12 +237,6 @@ def give_site_new_address(w):
     w.sites.changes += 1
     if w.sites.backup and w.sites.backup[0] is w.store:
         w.sites.backup = None  # the operator would have to enter the address again
-
-
-@step("site share-rules", weight=0.2)
-def share_rules_again(w):
-    need("site" in w.copies and not w.troubles)
-    w.store.order("site share-rules")
 
 
 @step("site rotate", weight=0.5)

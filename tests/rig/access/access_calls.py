@@ -648,7 +648,7 @@ ADMIN = ["Status"] + ["Admin" + name for name in """
     MasterKeys MasterKeySet Events EventTarget EventTargetRemove Providers ProviderPut
     ProviderRemove ProviderMap ProviderTest Remotes RemotePut RemoteRemove Links LinkCheck
     RemoteAccept RemoteTrust RemoteBucket Moves Move MoveProof MoveSource
-    Classes ClassPut ClassRemove ClassEmpty ClassCheck Site SiteJoin SiteShareRules SiteRules SiteDevices
+    Classes ClassPut ClassRemove ClassEmpty ClassCheck Site SiteJoin SiteRules SiteDevices
     SiteLeave SiteRotate SiteOffer SiteTake SiteInvite Usage LimitSet Audit AuditSet Policy PolicyPut
     PolicyRemove Subject Apply
     Erasures Erase EraseCancel EraseReceipt Devices DevicePut DeviceRemove

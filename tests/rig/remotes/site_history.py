@@ -3,9 +3,9 @@
 The sites are a group of three, or two whose bucket is linked in both directions. Their
 clocks are up to ten minutes apart. Clients change objects, tags and locks at random
 sites, and erase keys. In a group they also change users and bucket settings; the two
-linked sites get other rules instead. The first site expires some keys at once. Meanwhile
-links are paused, lines go down, swallow answers and cut requests short, and servers are
-killed.
+linked sites get other rules instead. A rule expires one key at once, at the first of the
+linked sites or in the whole group. Meanwhile links are paused, lines go down, swallow answers
+and cut requests short, and servers are killed.
 
 After each round the sites must report that they owe nothing, and then list the same things
 in the same order. Every acknowledged version must be there once, unless it was deleted or
@@ -27,7 +27,7 @@ from rig.util import eventually
 from rig import wall_clock
 
 BUCKET = {"Bucket": "shared"}
-BRIEF = "brief"  # the key that the first site expires
+BRIEF = "brief"  # the key that expires
 BYPASS = {"BypassGovernanceRetention": True}
 GONE = ("OK", "NoSuchVersion", "MethodNotAllowed")  # what a version of a listing may answer
 PATIENCE = 900  # seconds; a refused change waits twice as long each time
@@ -267,6 +267,10 @@ class GroupHistory(History):
         for n in (1, 2):
             self.sites[n].join(self.sites[0])
             wait_until_synced(*self.sites[:n + 1])
+
+    def put_brief(self, site):
+        super().put_brief(site)
+        self.doomed |= {name for name in self.made if name[0] == BRIEF}
 
     def configure(self, site):
         if self.dice.randrange(2):

@@ -1,0 +1,38 @@
+/* site_owners.h: keeps what belongs to a user, group, account or managed policy
+ * from passing to a namesake.
+ *
+ * An item names its *owners* only by name: a key its user, a membership its
+ * group and its user, and an IAM user or group its account. So a note
+ * SITE_OWNERS has their *identities*, which are IAM ids and accounts' epochs.
+ * The note is no part of the item, because release 0.8.0 must still read that.
+ * It counts unless the item is later.
+ *
+ * Threads: any that may block.
+ */
+#ifndef GODWIT_STORE_SITE_OWNERS_H
+#define GODWIT_STORE_SITE_OWNERS_H
+
+#include "store/remotes/sites/site_state.h"
+
+/* Returns the epoch in the item of an @account, or 0 if that is nullptr. */
+uint64_t site_epoch(const struct site_item *account);
+/* Corrects the results of a comparison. What belongs to other owners than this
+ * site will have is no longer @wanted. What loses its owner to a namesake is
+ * deleted. All else that this site has gets its note. It is pure. */
+void site_owners_correct(const struct site_state *s, struct site_items *record,
+                         struct site_items *wanted);
+/* At a join, appends the group's @item and its note to @out, if its owners
+ * @there have namesakes @here. This cluster's equal item is then not taken for
+ * one that only those namesakes have. It is pure. */
+void site_owners_take(const struct site_item *item,
+                      const struct site_items *there,
+                      const struct site_items *here, struct site_items *out);
+/* Returns true if the wanted @item removes a managed policy of this site, or
+ * puts another in its place. It is pure. */
+bool site_owners_ends_policy(const struct site_state *s,
+                             const struct site_item *item);
+/* Detaches the managed policy in the row @policy from all that have it. */
+[[nodiscard]] int site_owners_detach(struct store *store, const char *policy,
+                                     struct err *err);
+
+#endif
