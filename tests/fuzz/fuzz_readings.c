@@ -13,8 +13,8 @@
 #include "base/mem.h"
 #include "base/settings/config.h"
 #include "base/text.h"
-#include "cli/sealed/readings_shape.h"
-#include "cli/sealed/readings_text.h"
+#include "cli/readings/readings_shape.h"
+#include "cli/readings/readings_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

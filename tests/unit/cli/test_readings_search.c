@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "cli/sealed/readings_search.h"
+#include "cli/readings/readings_search.h"
 #include "fleet/readings_name.h"
 
 constexpr uint64_t HOUR = READINGS_HOUR_MS;

@@ -15,8 +15,8 @@
 #ifndef GODWIT_CLI_READINGS_FOLDER_H
 #define GODWIT_CLI_READINGS_FOLDER_H
 
-#include "cli/sealed/readings_plan.h"
-#include "cli/sealed/readings_table.h"
+#include "cli/readings/readings_plan.h"
+#include "cli/readings/readings_table.h"
 
 #define READINGS_PART ".godwit-part"
 

@@ -6,7 +6,7 @@
 #ifndef GODWIT_CLI_READINGS_TEXT_H
 #define GODWIT_CLI_READINGS_TEXT_H
 
-#include "cli/sealed/readings_table.h"
+#include "cli/readings/readings_table.h"
 
 /* These append one line of CSV. An apostrophe precedes any text that a
  * spreadsheet might take for a formula. */

@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_shape.h"
+#include "cli/readings/readings_shape.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -159,7 +159,7 @@ static bool is_pack(const struct json_node *pack)
             valid = f == FIELDS ? !text_starts(m->name, "meta_")
                     : f < TIME  ? m->kind == JSON_STRING
                                 : m->kind == JSON_NUMBER &&
-                                     reading_double(m->text, &number);
+                                      reading_double(m->text, &number);
         }
     }
     return valid;

@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_plan.h"
+#include "cli/readings/readings_plan.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
-#include "cli/sealed/readings_single.h"
+#include "cli/readings/readings_single.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "crypto/seal/seal_name.h"

@@ -6,7 +6,7 @@
 #ifndef GODWIT_CLI_READINGS_SHAPE_H
 #define GODWIT_CLI_READINGS_SHAPE_H
 
-#include "cli/sealed/readings_rows.h"
+#include "cli/readings/readings_rows.h"
 
 struct readings_shape {
     bool flatten, senml;

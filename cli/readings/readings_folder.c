@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_folder.h"
+#include "cli/readings/readings_folder.h"
 
 #include <dirent.h>
 #include <errno.h>

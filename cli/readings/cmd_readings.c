@@ -12,8 +12,8 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/moment.h"
 #include "cli/frame/warnings.h"
-#include "cli/sealed/readings_rows.h"
-#include "cli/sealed/readings_run.h"
+#include "cli/readings/readings_rows.h"
+#include "cli/readings/readings_run.h"
 #include "client/s3_client.h"
 
 #define EVERY_MIN_MS 1000

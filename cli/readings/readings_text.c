@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_text.h"
+#include "cli/readings/readings_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/text.h"
-#include "cli/sealed/readings_rows.h"
+#include "cli/readings/readings_rows.h"
 
 void readings_for_terminal(const char *text, struct buf *out)
 {

@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_rows.h"
+#include "cli/readings/readings_rows.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_search.h"
+#include "cli/readings/readings_search.h"
 
 #include <string.h>
 

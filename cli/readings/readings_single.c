@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_single.h"
+#include "cli/readings/readings_single.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 #include "base/names.h"
 #include "base/number.h"
 #include "base/text.h"
-#include "cli/sealed/readings_plan.h"
+#include "cli/readings/readings_plan.h"
 #include "client/s3_client.h"
 #include "crypto/base64.h"
 #include "fleet/edge_policy.h"

@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_fetch.h"
+#include "cli/readings/readings_fetch.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "base/threads/latch.h"
 #include "base/threads/workers.h"
-#include "cli/sealed/readings_single.h"
+#include "cli/readings/readings_single.h"
 #include "cli/transfer/unseal.h"
 #include "cli/transfer/unseal_many.h"
 #include "client/s3_client.h"

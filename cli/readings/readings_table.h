@@ -9,7 +9,7 @@
 #define GODWIT_CLI_READINGS_TABLE_H
 
 #include "base/buf.h"
-#include "cli/sealed/parquet.h"
+#include "cli/readings/parquet.h"
 
 struct json_writer;
 struct reading;

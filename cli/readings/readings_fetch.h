@@ -5,8 +5,8 @@
 #ifndef GODWIT_CLI_READINGS_FETCH_H
 #define GODWIT_CLI_READINGS_FETCH_H
 
-#include "cli/sealed/readings_plan.h"
-#include "cli/sealed/readings_rows.h"
+#include "cli/readings/readings_plan.h"
+#include "cli/readings/readings_rows.h"
 
 struct readings_fetcher;
 struct unseal_identities;

@@ -1,4 +1,4 @@
-#include "cli/sealed/parquet.h"
+#include "cli/readings/parquet.h"
 
 #include <stdlib.h>
 #include <string.h>

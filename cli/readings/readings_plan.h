@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cli/sealed/readings_search.h"
+#include "cli/readings/readings_search.h"
 
 struct err;
 struct s3_client;

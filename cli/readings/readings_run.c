@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_run.h"
+#include "cli/readings/readings_run.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,8 +15,8 @@
 #include "base/wire.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
-#include "cli/sealed/readings_fetch.h"
-#include "cli/sealed/readings_text.h"
+#include "cli/readings/readings_fetch.h"
+#include "cli/readings/readings_text.h"
 #include "cli/transfer/names_key.h"
 #include "cli/transfer/objects.h"
 #include "crypto/digest.h"

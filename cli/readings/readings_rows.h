@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cli/sealed/readings_search.h"
+#include "cli/readings/readings_search.h"
 
 struct config_list;
 struct err;
@@ -40,7 +40,7 @@ struct reading {
     const char *device; /* or NULL */
     const char *key;
     const struct json_node *value; /* its content, if that is JSON */
-    bool left_out;  /* its line stands for a content that was too large */
+    bool left_out; /* its line stands for a content that was too large */
     struct reading_member *members;
     size_t count;
 };

@@ -1,4 +1,4 @@
-#include "cli/sealed/readings_table.h"
+#include "cli/readings/readings_table.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
-#include "cli/sealed/readings_rows.h"
+#include "cli/readings/readings_rows.h"
 
 static const struct parquet_column fixed[READINGS_LEADING + 1] = {
     {"time", PARQUET_TIME},   {"received", PARQUET_TIME},

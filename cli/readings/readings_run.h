@@ -11,8 +11,8 @@
 #define GODWIT_CLI_READINGS_RUN_H
 
 #include "base/settings/config.h"
-#include "cli/sealed/readings_folder.h"
-#include "cli/sealed/readings_shape.h"
+#include "cli/readings/readings_folder.h"
+#include "cli/readings/readings_shape.h"
 #include "cli/transfer/unseal.h"
 
 struct readings_job {
