@@ -320,9 +320,10 @@ static int read_data_budget(const struct member *m, void *field,
 
 bool edge_gather_owns(const char *name)
 {
-    return names_have_any_case(STRINGS(EDGE_READINGS, EDGE_FIRST, EDGE_LAST,
-                                       EDGE_INDEX, EDGE_SORTED_BY),
-                               name);
+    return names_have_any_case(
+        STRINGS(EDGE_READINGS, EDGE_FIRST, EDGE_LAST, EDGE_INDEX,
+                EDGE_FIRST_LINE, EDGE_SORTED_BY),
+        name);
 }
 
 /* A JSON member may have capitals; the metadata field has none. */

@@ -106,6 +106,8 @@ struct edge_data_budget {
 #define EDGE_FIRST "first"
 #define EDGE_LAST "last"
 #define EDGE_INDEX "index"
+/* A piece without an index has the number of its first line in its group. */
+#define EDGE_FIRST_LINE "first-line"
 #define EDGE_SORTED_BY "sorted-by"
 /* Names the rule's subject on a reading that stays an object of its own, and
  * may have a value of that field which its metadata lacks. */

@@ -16,9 +16,11 @@
 #include "base/wire.h"
 #include "crypto/base64.h"
 #include "edge-agent/intake/intake_internal.h"
+#include "edge-agent/intake/intake_live.h"
 #include "edge-agent/intake/redact.h"
 #include "edge-agent/spool/spool_lane.h"
 #include "fleet/edge_policy.h"
+#include "fleet/live.h"
 #include "fleet/readings_name.h"
 
 /* Bytes of lines for each entry of the index. */
@@ -60,6 +62,8 @@ struct group {
     size_t indexed; /* the place of its last entry */
     uint64_t count, last_ms, tag;
     struct start first, unwritten;
+    /* Followers may get the lines between these two (intake_live.h). */
+    struct start untaken, uncommitted;
     struct list_node waiters;    /* for the readings not yet written */
     uint64_t write_ms, close_ms; /* deadlines, monotonic */
     uint8_t lane;                /* 0: it has no pieces */
@@ -76,6 +80,7 @@ struct gather {
     /* A ring of the latest marks, each with its group's number above it. */
     uint64_t marks[INTAKE_MARKS_MAX];
     uint64_t mark_count;
+    size_t live_turn; /* the group whose lines are taken next */
 };
 
 /* ---- lines ---- */
@@ -237,46 +242,71 @@ static void put_marks(const struct gather *g, const struct group *group,
     }
 }
 
+/* An object of a group's lines, with the texts that describe it. */
+struct described {
+    struct intake_what what; /* The caller frees its key. */
+    const char *meta[2 * (OWN_META + 1 + LABEL_MAX)];
+    char count[DECIMAL_MAX], line[DECIMAL_MAX];
+    char first[TEXT_TIME_MAX], last[TEXT_TIME_MAX];
+};
+
+/* Describes the lines from @from up to @end. */
+static void describe(const struct gather *g, const struct group *group,
+                     const struct start *from, const struct start *end,
+                     bool is_whole, struct described *d)
+{
+    bool has_index = from->at == 0 && end->at == group->text.len;
+    const char *own[2 * (OWN_META + 1)] = {
+        EDGE_READINGS,   decimal_write(end->count - from->count, d->count),
+        EDGE_FIRST,      text_iso8601(from->time_ms, d->first),
+        EDGE_LAST,       text_iso8601(group->last_ms, d->last),
+        EDGE_FIRST_LINE, decimal_write(from->count, d->line)};
+    size_t texts = sizeof own / sizeof own[0];
+    char *key =
+        readings_name_make(group->folder, from->time_ms, group->last_ms,
+                           intake_next_number(g->in), group->tag - is_whole);
+
+    CHECK(from->at < end->at && end->at <= group->text.len);
+    memcpy(d->meta, own, sizeof own);
+    if (has_index) {
+        d->meta[texts - 2] = EDGE_INDEX;
+        d->meta[texts - 1] = (const char *)group->index.data;
+    }
+    for (size_t at = 0; at < group->label.len; texts++) {
+        CHECK(texts < sizeof d->meta / sizeof d->meta[0]);
+        d->meta[texts] = (const char *)group->label.data + at;
+        at += strlen(d->meta[texts]) + 1;
+    }
+    d->what = (struct intake_what){.key = key,
+                                   .key_len = strlen(key),
+                                   .class_id = group->class_id,
+                                   .content_type = LIVE_CONTENT_TYPE,
+                                   .meta = d->meta,
+                                   .meta_count = texts / 2,
+                                   .size = end->at - from->at};
+}
+
 /* Adds the readings from @from on to the spool's round, as one object. */
 static int store(struct gather *g, struct group *group,
                  const struct start *from, uint8_t lane, struct err *err)
 {
-    char first[TEXT_TIME_MAX], last[TEXT_TIME_MAX];
-    const char *meta[2 * (OWN_META + 1 + LABEL_MAX)] = {
-        EDGE_READINGS, DECIMAL(group->count - from->count),
-        EDGE_FIRST,    text_iso8601(from->time_ms, first),
-        EDGE_LAST,     text_iso8601(group->last_ms, last),
-        EDGE_INDEX,    (const char *)group->index.data};
-    size_t texts = 2 * (from->at == 0 ? OWN_META + 1 : OWN_META);
-    char *key = readings_name_make(group->folder, from->time_ms, group->last_ms,
-                                   intake_next_number(g->in),
-                                   group->tag - ((lane & SPOOL_WHOLE) != 0));
-    struct intake_what what = {.key = key,
-                               .key_len = strlen(key),
-                               .class_id = group->class_id,
-                               .content_type = "application/x-ndjson",
-                               .meta = meta,
-                               .size = group->text.len - from->at};
+    const struct start end = {.at = group->text.len, .count = group->count};
     const struct intake_route route = {group->keep_rule, lane, group->tag};
     struct buf marks = {0};
+    struct described d;
     int code;
 
-    for (size_t at = 0; at < group->label.len; texts++) {
-        CHECK(texts < sizeof meta / sizeof meta[0]);
-        meta[texts] = (const char *)group->label.data + at;
-        at += strlen(meta[texts]) + 1;
-    }
-    what.meta_count = texts / 2;
+    describe(g, group, from, &end, (lane & SPOOL_WHOLE) != 0, &d);
     if (group->keep_rule >= 0) {
-        what.time_ms = group->last_ms;
-        what.duration = (struct intake_duration){
+        d.what.time_ms = group->last_ms;
+        d.what.duration = (struct intake_duration){
             .kind = DURATION_OF_LINES, .ms = group->last_ms - from->time_ms};
     }
     put_marks(g, group, from->marks, &marks);
-    code = intake_put_gathered(g->in, &what, group->text.data + from->at, route,
-                               &marks, err);
+    code = intake_put_gathered(g->in, &d.what, group->text.data + from->at,
+                               route, &marks, err);
     buf_free(&marks);
-    free(key);
+    free((char *)d.what.key);
     return code;
 }
 
@@ -616,6 +646,105 @@ bool gather_take(struct gather *g, const struct gather_reading *r,
     }
     buf_wipe(&line);
     return group != NULL;
+}
+
+/* ---- for followers ---- */
+
+void gather_committed(struct gather *g)
+{
+    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+        struct group *group = &g->groups[i];
+
+        /* The senders of a lost piece repeat its lines under other numbers. */
+        if (group->lane != 0 && group->keep_rule < 0 &&
+            spool_lane_intact(g->in->spool, group->lane)) {
+            group->uncommitted = group->unwritten;
+        }
+    }
+}
+
+bool intake_live_is_possible(const struct intake *in)
+{
+    return in->rules.gather_count > 0;
+}
+
+void intake_live_rewind(struct intake *in)
+{
+    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+        in->gather->groups[i].untaken = (struct start){};
+    }
+}
+
+static struct start next_line(const struct group *group, struct start line)
+{
+    const uint8_t *text = group->text.data;
+    const uint8_t *end =
+        memchr(text + line.at, '\n', group->text.len - line.at);
+
+    CHECK(end != nullptr);
+    return (struct start){.at = (size_t)(end - text) + 1,
+                          .count = line.count + 1};
+}
+
+/* Moves group->untaken past the lines of the next piece, and returns where that
+ * begins. The piece may be empty. */
+static struct start cut_piece(struct group *group)
+{
+    size_t end = group->uncommitted.at;
+    struct start from = group->untaken;
+
+    while (from.at < end &&
+           (end - from.at > INTAKE_LIVE_LAG_MAX ||
+            next_line(group, from).at - from.at > INTAKE_LIVE_PIECE_MAX)) {
+        from = next_line(group, from);
+    }
+    group->untaken = from;
+    while (group->untaken.at < end &&
+           next_line(group, group->untaken).at - from.at <=
+               INTAKE_LIVE_PIECE_MAX) {
+        group->untaken = next_line(group, group->untaken);
+    }
+    from.time_ms = group->first.time_ms;
+    return from;
+}
+
+/* Returns false if @fn has no room for another piece. */
+static bool give_piece(struct gather *g, struct group *group,
+                       intake_live_fn *fn, void *arg)
+{
+    const struct start from = cut_piece(group);
+    struct buf sealed = {};
+    struct described d;
+    bool has_room = true;
+
+    CHECK(group->keep_rule < 0);
+    if (from.at == group->untaken.at) {
+        return true;
+    }
+    describe(g, group, &from, &group->untaken, false, &d);
+    d.what.time_ms = group->last_ms;
+    if (intake_seal_text(g->in, group->text.data + from.at, (size_t)d.what.size,
+                         &sealed, nullptr) == 0) {
+        has_room = fn(arg, &d.what, &sealed);
+    }
+    buf_free(&sealed);
+    free((char *)d.what.key);
+    return has_room;
+}
+
+void intake_live_take(struct intake *in, intake_live_fn *fn, void *arg)
+{
+    struct gather *g = in->gather;
+
+    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+        struct group *group = &g->groups[g->live_turn++ % GATHER_GROUPS_MAX];
+
+        while (group->untaken.at < group->uncommitted.at) {
+            if (!give_piece(g, group, fn, arg)) {
+                return;
+            }
+        }
+    }
 }
 
 /* ---- life ---- */

@@ -65,6 +65,8 @@ void gather_forget(struct gather *g, const void *arg);
 size_t gather_due(const struct gather *g);
 /* Adds all readings that are not written yet to the spool's round. */
 void gather_write(struct gather *g);
+/* Notes that the spool's round has become durable. */
+void gather_committed(struct gather *g);
 /* Closes the groups whose time is up, or @all. Returns the milliseconds until a
  * group or a reading is next due, or UINT64_MAX. */
 uint64_t gather_close(struct gather *g, bool all);

@@ -109,6 +109,9 @@ static void on_committed(void *arg, int code, const char *why)
     }
     settle(in, &in->waiting, code, why);
     in->waiting_count = 0;
+    if (code == 0 && in->gather != nullptr) {
+        gather_committed(in->gather);
+    }
 }
 
 void intake_settle_kept(struct intake *in, uint64_t id, int code,
@@ -266,6 +269,7 @@ void intake_free(struct intake *in)
         return;
     }
     gather_free(in->gather);
+    in->gather = nullptr;
     keeping_free(in);
     list_move(&in->waiting, &in->keeping.waiting);
     for (struct list_node *n; (n = list_pop(&in->waiting)) != NULL ||

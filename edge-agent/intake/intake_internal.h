@@ -61,8 +61,8 @@ struct intake {
     uint64_t settled_number;         /* intake_next_number at its last call */
     uint64_t discarded, overwritten; /* since the start */
     uint64_t counted_ms; /* when counters were last saved for their own sake */
-    struct shrink *shrink; /* for small texts; NULL: none yet */
-    unsigned streams;      /* large texts that are shrunk now */
+    struct shrink *shrink;  /* for small texts; NULL: none yet */
+    unsigned streams;       /* large texts that are shrunk now */
     size_t unpacking_bytes; /* see redact_stream_new */
 };
 
@@ -119,5 +119,9 @@ void intake_settle_kept(struct intake *in, uint64_t id, int code,
 int intake_put_gathered(struct intake *in, const struct intake_what *what,
                         const void *text, struct intake_route route,
                         const struct buf *marks, struct err *err);
+/* Sets the empty @out to such a text in its sealed form, and stores nothing. */
+[[nodiscard]] int intake_seal_text(struct intake *in, const void *text,
+                                   size_t len, struct buf *out,
+                                   struct err *err);
 
 #endif

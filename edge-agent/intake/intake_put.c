@@ -575,6 +575,22 @@ static int seal_whole(struct intake_put *p, struct err *err)
     return code;
 }
 
+int intake_seal_text(struct intake *in, const void *text, size_t len,
+                     struct buf *out, struct err *err)
+{
+    struct intake_put *p = mem_alloc(sizeof *p);
+    int code;
+
+    p->in = in;
+    buf_append(&p->text, text, len);
+    code = seal_whole(p, err);
+    if (code == 0) {
+        buf_append(out, p->sealed.data, p->sealed.len);
+    }
+    put_free(p);
+    return code;
+}
+
 /* A whole file of age in one record. */
 static int finish_small_age(struct intake_put *p, struct err *err)
 {

@@ -22,6 +22,7 @@
 #include "edge-agent/source/line_nesting.h"
 #include "edge-agent/source/line_run.h"
 #include "fleet/edge_policy.h"
+#include "fleet/live.h"
 #include "fleet/readings_name.h"
 
 #define WRAPPING_MAX 512 /* the time, and the names of members */
@@ -149,7 +150,7 @@ static int put_object(struct lines *l, struct err *err)
         .key = key,
         .key_len = strlen(key),
         .class_id = l->o.class_id,
-        .content_type = "application/x-ndjson",
+        .content_type = LIVE_CONTENT_TYPE,
         .meta = meta,
         .meta_count = 2,
         .has_wrapped_lines = true,

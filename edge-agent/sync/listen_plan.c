@@ -20,6 +20,7 @@ void listen_plan_init(struct listen_plan *p, unsigned gateways)
 {
     CHECK(gateways > 0);
     *p = (struct listen_plan){.gateways = gateways,
+                              .wait_max_s = LISTEN_WAIT_S,
                               .probe = true,
                               .wait_s = LISTEN_WAIT_S,
                               .held_before_longer = HELD_BEFORE_LONGER_MIN};
@@ -75,7 +76,7 @@ static void note_held(struct listen_plan *p)
     p->broken = 0;
     if (++p->held >= p->held_before_longer) {
         p->held = 0;
-        p->wait_s = smaller_u32(p->wait_s * 3 / 2, LISTEN_WAIT_S);
+        p->wait_s = smaller_u32(p->wait_s * 3 / 2, p->wait_max_s);
     }
 }
 
@@ -146,5 +147,5 @@ void listen_plan_note(struct listen_plan *p, enum listen_outcome outcome,
                       uint64_t waited_ms, uint64_t now_ms)
 {
     p->due_ms = now_ms + pause_after(p, outcome, waited_ms, now_ms);
-    CHECK(p->wait_s >= LISTEN_WAIT_MIN_S && p->wait_s <= LISTEN_WAIT_S);
+    CHECK(p->wait_s >= LISTEN_WAIT_MIN_S && p->wait_s <= p->wait_max_s);
 }

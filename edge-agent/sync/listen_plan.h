@@ -29,7 +29,8 @@ enum listen_outcome {
 
 struct listen_plan {
     unsigned gateways;
-    bool thrifty; /* the data budget is low; the caller sets this */
+    unsigned wait_max_s; /* LISTEN_WAIT_S, unless the caller raises it */
+    bool thrifty;        /* the data budget is low; the caller sets this */
     bool probe;
     uint64_t due_ms;   /* of the next poll */
     uint64_t paced_ms; /* runs ahead of the clock while news come fast */

@@ -26,6 +26,7 @@
 #include "edge-agent/sync/backlog_keys.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/sync/sync_listen.h"
+#include "edge-agent/sync/sync_live.h"
 #include "edge-agent/sync/sync_parcel.h"
 #include "edge-agent/sync/sync_reference.h"
 #include "edge-agent/sync/sync_update.h"
@@ -35,7 +36,7 @@
  * so that an agent that never lives for long gets on, too. */
 #define SAVE_MS 10000
 #define SAVE_SOON_MS 200
-#define SAVE_BYTES (1024U * 1024)  /* after so many it comes soon, too */
+#define SAVE_BYTES (1024U * 1024) /* after so many it comes soon, too */
 #define DUE_AGAIN_MS 1000
 #define FLUSH_POLL_MS 50 /* between two looks at what the sources owe */
 #define URGENT_CLASS (SPOOL_CLASSES - 1)
@@ -374,6 +375,7 @@ static void change_trust(struct sync *s)
     }
     uplink_reset(s->reader, s->next);
     sync_listen_reset(s->listen, s->next);
+    sync_live_reset(s->live, s->next);
     edge_tls_trust_free(s->trust);
     s->trust = s->next;
     s->next = NULL;
@@ -584,6 +586,7 @@ void sync_pump(struct sync *s)
             (void)sync_care_start(&s->flights[i], false);
         }
     }
+    sync_live_pump(s->live);
     save_cursor(s, now);
     trim_spool(s);
     (void)tally_tick(&s->refusals); /* the sync wakes at least once a minute */
@@ -663,6 +666,7 @@ static void make_flights(struct sync *s, const struct sync_options *o)
     }
     s->reader = uplink_new(s->loop, &uo);
     s->listen = sync_listen_new(s, &uo);
+    s->live = sync_live_new(s, &uo);
     s->backlog_headers =
         backlog_keys_headers(&s->id, &o->config->recipient, true);
     s->usual_headers =
@@ -779,6 +783,7 @@ void sync_free(struct sync *s)
     }
     uplink_free(s->reader);
     sync_listen_free(s->listen);
+    sync_live_free(s->live);
     free(s->backlog_headers);
     free(s->usual_headers);
     free(s->update);
@@ -829,6 +834,7 @@ void sync_status(struct sync *s, struct json_writer *w)
     sync_refused_put(s, w);
     sync_traffic_put(s, w);
     sync_listen_put(s->listen, w);
+    sync_live_put(s->live, w);
     sync_update_put(s, w);
     sync_parcel_put(s, w);
 }

@@ -48,10 +48,10 @@ struct flight {
     uint64_t sent_before;                       /* bytes of its uplink */
     size_t bytes;                               /* of its body */
     enum { S3_PUT, S3_TAR, S3_DELETE } request; /* to a store */
-    bool without_port;     /* in its field Host; see sync_s3_change_host */
+    bool without_port;  /* in its field Host; see sync_s3_change_host */
     bool has_condition; /* or, in a batch, a renamed object (sync_own_key.h) */
     uint64_t nonce;     /* of the object whose key it looks at */
-    uint8_t md5[PRIM_MD5]; /* of its body, if that is an upload to S3 */
+    uint8_t md5[PRIM_MD5];        /* of its body, if that is an upload to S3 */
     uint8_t member_md5[PRIM_MD5]; /* of the object in a tar on trial */
     bool is_trial; /* Its tar is to show whether the store unpacks. */
 };
@@ -148,6 +148,7 @@ struct sync {
     struct flight flights[SYNC_FLIGHTS];
     struct uplink *reader; /* of sync_ask */
     struct sync_listen *listen;
+    struct sync_live *live;
     struct large *large;     /* NULL: none under way */
     struct large *suspended; /* of a file that was interrupted; or NULL */
     unsigned slots_to_check; /* for uploads of objects that are gone */
@@ -173,11 +174,11 @@ struct sync {
     bool overtaken; /* the cluster has a floor that this spool never told */
     size_t request_max; /* bytes: sync_request_size */
     struct sync_breaks breaks;
-    uint64_t resized; /* ids up to this may have gone both ways, in a batch and
-                       * in parts, for what is large depends on the link */
+    uint64_t resized;  /* ids up to this may have gone both ways, in a batch and
+                        * in parts, for what is large depends on the link */
     bool is_comparing; /* The upload has more listed parts to compare. */
-    bool large_went;  /* the last step was one of the large object */
-    bool copied;      /* see sync_copied */
+    bool large_went;   /* the last step was one of the large object */
+    bool copied;       /* see sync_copied */
     uint64_t unsaved_bytes; /* delivered since the cursor was saved */
     bool save_failed;       /* and was logged */
     uint64_t saved_ms;      /* the cursor; due at save_ms; 0: it did not move */

@@ -5,12 +5,15 @@
 #include "edge-agent/spool/spool_reference.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/sync/sync_listen.h"
+#include "edge-agent/sync/sync_live.h"
 #include "edge-agent/sync/sync_reference.h"
 
 static void count(struct sync *s)
 {
     struct data_used *used = &s->memory.data;
-    uint64_t total = uplink_traffic(s->reader) + sync_listen_traffic(s->listen);
+    uint64_t total = uplink_traffic(s->reader) +
+                     sync_listen_traffic(s->listen) +
+                     sync_live_traffic(s->live);
     bool known;
     uint64_t now = sync_now(s, &known);
 
