@@ -11,6 +11,7 @@
 #include "crypto/requests/sigv4.h"
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/live/live_hub.h"
 #include "gateway/serve/http.h"
 #include "gateway/signin/signin.h"
 #include "gateway/stop_limit.h"
@@ -104,6 +105,7 @@ static int open_http(struct gateway *g, struct err *err)
     topic_serve(g->store->cluster, &copy_poll_topic, g->store);
     topic_serve(g->store->cluster, &replace_turn_topic, g->store);
     admin_trace_open(g);
+    g->live = live_hub_new(g->store);
     rc = http_open(g, &g->http, err);
     if (rc != 0) {
         return rc;
@@ -126,6 +128,7 @@ static void close_tls(struct gateway *g)
 static void gateway_free(struct gateway *g)
 {
     admin_trace_close(g);
+    live_hub_free(g->live);
     sigv4_keys_free(g->keys);
     free(g->endpoint);
     free(g->admin_endpoint);
@@ -164,6 +167,7 @@ int gateway_start(const struct server_options *options, struct gateway **out,
         return rc;
     }
     store_connect(g->store, g->endpoint);
+    live_hub_start(g->live);
     http_start(g->http);
     warn_of_devices(g);
     store_begin(g->store);
@@ -209,6 +213,7 @@ void gateway_stop(struct gateway *g)
     gateway_leave(g);
     tls_cert_leave(TLS_OPERATOR); /* it wakes the job that ends next */
     control_remove(g);
+    live_hub_leave(g->live);
     topics_close(g->store->cluster);
     http_stop(g->http, STOP_GRACE_MS);
     stop_limit_set(limit, STOP_LIMIT_MS);

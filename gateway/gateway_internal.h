@@ -15,6 +15,7 @@
 
 struct http;
 struct job;
+struct live_hub;
 struct signin;
 struct sigv4_keys;
 struct tls_auto;
@@ -31,6 +32,7 @@ struct gateway {
     struct job *control; /* keeps DATA/control */
     struct http *http;
     struct watches *watches;
+    struct live_hub *live;
     struct tls_auto *tls;        /* NULL: not --tls auto */
     struct tls_files *tls_files; /* NULL: no --tls-cert */
     atomic_uint streams;         /* replies from drives: sets window sizes */

@@ -66,6 +66,7 @@ enum net_service {
     /* The service with which servers tell each other how much of the
      * cluster-wide rate limits they need. */
     NET_RATES = 6,
+    NET_LIVE = 7, /* live readings, and who follows them */
     NET_SERVICES = 8
 };
 

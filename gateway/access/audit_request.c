@@ -73,12 +73,15 @@ static bool is_wanted(const struct request *r, const char *bucket,
 
 /* What no decision is made on: health, metrics, and the pages of the log
  * itself behind the first, of which each would make the next. A trace makes its
- * own entry when it begins. */
+ * own entry when it begins. The live path stores nothing, and each piece that a
+ * follower reads gets an entry of its own. */
 static bool is_silent(const struct request *r)
 {
     return r->op == S3_OP_NONE || r->op == S3_OP_Preflight ||
            s3_op_has(r->op, ROUTE_PUBLIC) || r->op == S3_OP_AdminTrace ||
            (r->op == S3_OP_EdgeListen && r->status == 204) ||
+           r->op == S3_OP_EdgeFollowed || r->op == S3_OP_EdgeLive ||
+           r->op == S3_OP_GetLivePieces ||
            (r->op == S3_OP_AdminAudit && (request_param(r, "after") != NULL ||
                                           request_param(r, "resume") != NULL));
 }
@@ -267,6 +270,7 @@ void audit_reply(struct request *r)
 static bool logs_other_objects(const struct request *r)
 {
     return r->op == S3_OP_DeleteObjects || r->op == S3_OP_EdgeBatch ||
+           r->op == S3_OP_GetLivePieces ||
            request_header(r, "x-amz-copy-source") != NULL;
 }
 

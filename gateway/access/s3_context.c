@@ -38,7 +38,7 @@ bool s3_is_put(enum s3_op op)
 
 bool s3_is_replica(const struct request *r)
 {
-    return r->op != S3_OP_EdgeBatch && /* which ignores these headers */
+    return !s3_op_has(r->op, ROUTE_DEVICE) && /* They ignore these headers. */
            (request_header(r, REPLICA_HEADER) != NULL ||
             request_header(r, MINIO_REPLICATION) != NULL);
 }

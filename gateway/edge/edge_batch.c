@@ -23,6 +23,7 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/edge/backlog_pace.h"
 #include "gateway/edge/device_terms.h"
+#include "gateway/edge/edge_live.h"
 #include "gateway/http/request.h"
 #include "gateway/http/same_bucket.h"
 #include "gateway/s3/access_line.h"
@@ -93,7 +94,7 @@ static void not_now(struct batch *b, bool own, int code, const struct err *why)
 
 /* Attrs as PutObject keeps them, and whose the object is and when it was, by
  * the device's clock. */
-static bool put_attrs(const struct batch *b, const struct batch_object *o,
+static bool put_attrs(const struct request *r, const struct batch_object *o,
                       struct buf *out)
 {
     size_t size = 0;
@@ -126,7 +127,7 @@ static bool put_attrs(const struct batch *b, const struct batch_object *o,
         }
     }
     s3_attrs_add(out, OWN "device",
-                 b->r->user->name + strlen(ACCESS_DEVICE_PREFIX));
+                 r->user->name + strlen(ACCESS_DEVICE_PREFIX));
     s3_attrs_add(
         out, OWN "device-time",
         text_iso8601(o->time_ms < TIME_MAX_MS ? o->time_ms : TIME_MAX_MS,
@@ -134,17 +135,17 @@ static bool put_attrs(const struct batch *b, const struct batch_object *o,
     return true;
 }
 
-static bool may_put(const struct batch *b, const struct batch_object *o,
-                    const char *bucket)
+bool edge_batch_may_put(struct request *r, const struct batch_object *o,
+                        const char *bucket)
 {
     struct buf attrs = {0}, values = {0};
     const struct s3_effect e = {"s3:PutObject", bucket, o->key, &values};
     bool good;
 
-    if (put_attrs(b, o, &attrs)) {
-        s3_values_delivery(&values, b->r, &attrs);
+    if (put_attrs(r, o, &attrs)) {
+        s3_values_delivery(&values, r, &attrs);
     }
-    good = s3_may_put(b->r, &e, false);
+    good = s3_may_put(r, &e, false);
     buf_free(&values);
     buf_free(&attrs);
     return good;
@@ -198,7 +199,7 @@ static bool judge(struct batch *b, const struct batch_object *o,
     good = (o->flags & BATCH_DELETE) != 0
                ? s3_may(b->r, "s3:DeleteObject", bucket, o->key)
            : asks == 0 ? s3_may(b->r, "s3:PutObject", bucket, o->key)
-                       : may_put(b, o, bucket);
+                       : edge_batch_may_put(b->r, o, bucket);
     audit_key(b->r,
               (o->flags & BATCH_DELETE) != 0 ? "DeleteObject" : "PutObject",
               bucket, o->key, 0, !good);
@@ -405,7 +406,7 @@ static int prepare_put(struct batch *b, const struct batch_object *o,
     if (rc != 0) {
         return rc;
     }
-    if (!put_attrs(b, o, &attrs)) {
+    if (!put_attrs(b->r, o, &attrs)) {
         item->status = BATCH_BAD;
         buf_free(&attrs);
         return ERR_BAD_INPUT;
@@ -671,6 +672,17 @@ static void answer(struct batch *b)
     tell_reason(b);
 }
 
+/* Followers find the objects of a backlog by their listing. */
+static void tell_followers(const struct batch *b,
+                           const struct batch_object *objects)
+{
+    for (size_t i = 0; i < b->count && b->count < BACKLOG_COMMANDS_MIN; i++) {
+        if (b->items[i].proposed && b->items[i].proposal.status == 0) {
+            edge_live_stored(b->r, &objects[i], b->items[i].bucket);
+        }
+    }
+}
+
 /* Returns false, after a reply, if an erasure may cover a kept object. */
 static bool heed_erasures(struct batch *b, const struct batch_object *objects)
 {
@@ -723,6 +735,7 @@ void edge_batch(struct request *r)
         if (!b.replied) {
             retry_over_limit(&b);
             log_all(&b);
+            tell_followers(&b, objects);
             answer(&b);
         }
         for (size_t i = 0; i < b.count; i++) {

@@ -9,8 +9,10 @@
 #include "base/monitor/metrics.h"
 #include "base/number.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/gateway_internal.h"
 #include "gateway/http/http_loop.h"
 #include "gateway/http/request.h"
+#include "gateway/live/live_hub.h"
 #include "meta/tables/devices/meta_kept.h"
 #include "meta/tables/devices/meta_kept_erasures.h"
 #include "store/health/health.h"
@@ -35,6 +37,7 @@ struct listener {
     struct listeners *all;
     struct request *request;
     uint64_t device, until_ms;
+    bool is_live; /* It waits for a follower, and not for orders. */
     enum phase phase;
     bool changed; /* while it was being checked */
     bool evicted; /* it ends after its check, and so does its connection */
@@ -47,6 +50,7 @@ struct listener {
 
 struct listeners {
     struct store *store;
+    struct live_hub *hub;
     struct workers *workers;
     void (*check)(struct request *r);
     size_t max;
@@ -58,7 +62,8 @@ struct listeners {
     /* The rest belongs to that thread. */
     struct list_node *slots; /* by device */
     struct list_node queued, held;
-    size_t count, checks;
+    size_t count, live_count, checks;
+    uint64_t hub_revision;
     struct loop_timer tick; /* set while there are listeners */
     uint64_t cursor, swept_ms;
     uint64_t erasure, erasure_ms; /* the newest one that woke all, and when */
@@ -66,11 +71,12 @@ struct listeners {
     const char *refusal; /* why no poll is held now, or NULL */
 };
 
-static struct listener *find(struct listeners *all, uint64_t device)
+static struct listener *find(struct listeners *all, uint64_t device,
+                             bool is_live)
 {
     LIST_EACH (node, &all->slots[device % SLOTS]) {
         struct listener *l = LIST_OF(node, struct listener, in_slot);
-        if (l->device == device && !l->evicted) {
+        if (l->device == device && l->is_live == is_live && !l->evicted) {
             return l;
         }
     }
@@ -95,7 +101,9 @@ static void finish(struct listener *l)
     CHECK_ON_LOOP(all->loop);
     leave_phase(l);
     list_remove(&l->in_slot);
-    metric_set(all->gauge, (int64_t)--all->count);
+    all->count--;
+    all->live_count -= l->is_live;
+    metric_set(all->gauge, (int64_t)(all->count - all->live_count));
     if (all->count == 0) {
         loop_timer_clear(&all->tick);
     }
@@ -206,6 +214,19 @@ static void wake(struct listener *l)
     }
 }
 
+static void wake_all(struct listeners *all, bool is_live)
+{
+    for (size_t i = 0; i < SLOTS; i++) {
+        LIST_EACH (node, &all->slots[i]) {
+            struct listener *l = LIST_OF(node, struct listener, in_slot);
+
+            if (l->is_live == is_live) {
+                wake(l);
+            }
+        }
+    }
+}
+
 /* Only a check shows whom an erasure concerns. A stream of erasures causes at
  * most one check in a millisecond. */
 static void wake_for_erasures(struct listeners *all, uint64_t now_ms)
@@ -219,10 +240,16 @@ static void wake_for_erasures(struct listeners *all, uint64_t now_ms)
     }
     all->erasure = newest;
     all->erasure_ms = now_ms;
-    for (size_t i = 0; i < SLOTS; i++) {
-        LIST_EACH (node, &all->slots[i]) {
-            wake(LIST_OF(node, struct listener, in_slot));
-        }
+    wake_all(all, false);
+}
+
+static void wake_for_followers(struct listeners *all)
+{
+    uint64_t revision = live_hub_revision(all->hub);
+
+    if (revision != all->hub_revision) {
+        all->hub_revision = revision;
+        wake_all(all, true);
     }
 }
 
@@ -235,7 +262,7 @@ static void wake_changed(struct listeners *all)
     (void)meta_orders_changed(all->store->meta, &all->cursor, &devices, &count,
                               NULL);
     for (size_t i = 0; i < count; i++) {
-        struct listener *l = find(all, devices[i]);
+        struct listener *l = find(all, devices[i], false);
         if (l != NULL) {
             wake(l);
         }
@@ -287,6 +314,7 @@ static void on_tick(struct loop_timer *t)
     all->refusal = find_refusal(all, now);
     wake_changed(all);
     wake_for_erasures(all, now);
+    wake_for_followers(all);
     if (all->refusal != NULL || now - all->swept_ms >= sweep_ms) {
         sweep(all, now);
     }
@@ -297,14 +325,17 @@ static void on_arrival(struct loop_call *call)
 {
     struct listener *l = LIST_OF(call, struct listener, call);
     struct listeners *all = l->all;
-    struct listener *earlier = find(all, l->device);
+    struct listener *earlier = find(all, l->device, l->is_live);
 
-    l->evicted = earlier == NULL && all->count >= all->max;
+    l->evicted =
+        earlier == NULL && (all->count >= all->max ||
+                            (l->is_live && all->live_count >= all->max / 2));
+    all->live_count += l->is_live;
     if (all->count++ == 0) {
         all->refusal = find_refusal(all, clock_mono_ms());
         loop_timer_set(all->loop, &all->tick, TICK_MS);
     }
-    metric_set(all->gauge, (int64_t)all->count);
+    metric_set(all->gauge, (int64_t)(all->count - all->live_count));
     if (earlier != NULL) {
         evict(earlier);
     }
@@ -331,12 +362,13 @@ static void start_thread(struct listeners *all)
     pthread_setname_np(all->thread, "listeners");
 }
 
-struct listeners *listeners_new(struct store *store, struct workers *workers,
+struct listeners *listeners_new(struct gateway *g, struct workers *workers,
                                 size_t max, void (*check)(struct request *r))
 {
     struct listeners *all = mem_alloc(sizeof *all);
 
-    all->store = store;
+    all->store = g->store;
+    all->hub = g->live;
     all->workers = workers;
     all->max = max;
     all->check = check;
@@ -373,6 +405,7 @@ void listeners_hold(struct listeners *all, struct request *r, uint64_t wait_ms)
     *l = (struct listener){.all = all,
                            .request = r,
                            .device = r->user->device,
+                           .is_live = r->op == S3_OP_EdgeFollowed,
                            .until_ms = clock_mono_ms() + wait_ms,
                            .hangup = {r->conn->fd, on_hangup},
                            .call.fn = on_arrival,

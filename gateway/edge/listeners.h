@@ -1,4 +1,5 @@
-/* listeners.h: holds the polls of devices until they have new orders.
+/* listeners.h: holds the polls of devices until they have new orders, or until
+ * somebody follows their readings.
  *
  * A held request is suspended, and has no worker. One thread, which begins with
  * the first poll, watches this server's copy of the catalogue for all of them,
@@ -16,14 +17,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct gateway;
 struct listeners;
 struct request;
-struct store;
 struct workers;
 
-/* It holds up to @max polls, and answers further ones without waiting. @check
- * runs on one of @workers, and replies 204 if the poll is to go on. */
-struct listeners *listeners_new(struct store *store, struct workers *workers,
+/* It holds up to @max polls, and answers further ones without waiting. Polls
+ * for followers leave half of those places to polls for orders. @check runs on
+ * one of @workers, and replies 204 if the poll is to go on. */
+struct listeners *listeners_new(struct gateway *g, struct workers *workers,
                                 size_t max, void (*check)(struct request *r));
 /* No request is left, and the workers have ended. NULL is nothing. */
 void listeners_free(struct listeners *all);

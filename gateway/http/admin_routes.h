@@ -183,6 +183,8 @@ enum route_flag {
       ROUTE_DEVICE | ROUTE_BODY)                                               \
     X(POST, "/-/edge/v1/kept", EdgeKept, edge_kept, ROUTE_DEVICE | ROUTE_BODY) \
     X(GET, "/-/edge/v1/listen", EdgeListen, edge_listen, ROUTE_DEVICE)         \
+    X(GET, "/-/edge/v1/live", EdgeFollowed, edge_live, ROUTE_DEVICE)           \
+    X(POST, "/-/edge/v1/live", EdgeLive, edge_live, ROUTE_DEVICE | ROUTE_BODY) \
     X(GET, "/-/edge/v1/update", EdgeUpdate, edge_update, ROUTE_DEVICE)         \
     X(GET, "/-/edge/v1/parcel", EdgeParcel, edge_parcel, ROUTE_DEVICE)         \
     X(GET, "/-/edge/v1/settings", EdgeSettings, edge_settings, ROUTE_DEVICE)

@@ -201,6 +201,8 @@
       ON_BUCKET(GET, "versions"), "s3:ListBucketVersions", "BUCKETVERSIONS")   \
     X(FindObjects, NONE, s3_find_objects, UNROUTED, "s3:ListBucket", NULL)     \
     X(Calendar, NONE, s3_calendar, UNROUTED, "s3:ListBucketVersions", NULL)    \
+    X(ListArrivals, NONE, s3_arrivals, UNROUTED, "s3:ListBucket", NULL)        \
+    X(GetLivePieces, FAST, s3_live, UNROUTED, "s3:ListBucket", NULL)           \
     X(ListMultipartUploads, NONE, s3_list_uploads, ON_BUCKET(GET, "uploads"),  \
       "s3:ListBucketMultipartUploads", "UPLOADS")                              \
     X(DeleteObjects, XML, s3_delete_objects, ON_BUCKET(POST, "delete"), NULL,  \

@@ -245,6 +245,25 @@ static bool path_is_short(const struct s3_route_input *in,
     return false;
 }
 
+/* These parameters are Godwit's own, and mean nothing to other stores. */
+static enum s3_op own_listing(const struct s3_route_input *in)
+{
+    static const struct {
+        const char *param;
+        enum s3_op op;
+    } rows[] = {{"query", S3_OP_FindObjects},
+                {"calendar", S3_OP_Calendar},
+                {"arrivals", S3_OP_ListArrivals},
+                {"live", S3_OP_GetLivePieces}};
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (find_param(in, rows[i].param) != nullptr) {
+            return rows[i].op;
+        }
+    }
+    return S3_OP_ListObjects;
+}
+
 static enum s3_op judge(const struct s3_route_input *in,
                         const struct route *found, enum s3_error *refusal,
                         const char **why)
@@ -259,10 +278,8 @@ static enum s3_op judge(const struct s3_route_input *in,
         case S3_OP_PutObject:
         case S3_OP_UploadPart:
             return judge_put(in, found->op, refusal, why);
-        case S3_OP_ListObjects: /* ours, and elsewhere a word of no meaning */
-            return find_param(in, "query") != NULL      ? S3_OP_FindObjects
-                   : find_param(in, "calendar") != NULL ? S3_OP_Calendar
-                                                        : found->op;
+        case S3_OP_ListObjects:
+            return own_listing(in);
         case S3_OP_GetBucketInventoryConfiguration:
             return find_param(in, "id") != NULL
                        ? found->op

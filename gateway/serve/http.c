@@ -232,7 +232,8 @@ static bool is_routine_for_device(const struct request *r)
 {
     return r->status < 300 &&
            (r->op == S3_OP_EdgeBatch || r->op == S3_OP_EdgeListen ||
-            r->op == S3_OP_EdgeKept);
+            r->op == S3_OP_EdgeKept || r->op == S3_OP_EdgeFollowed ||
+            r->op == S3_OP_EdgeLive);
 }
 
 static void add_headers(struct request *r, add_header add, void *arg)

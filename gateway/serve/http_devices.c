@@ -120,24 +120,25 @@ static bool is_backlog(const struct request *r)
            batch.count >= BACKLOG_COMMANDS_MIN;
 }
 
-static void check_orders(struct request *r)
+static void check_poll(struct request *r)
 {
     nice_thread();
     lane_take_background();
-    edge_listen(r);
+    s3_operation(r->op)->handler(r);
 }
 
 void http_open_listeners(struct http *h)
 {
-    h->listeners = listeners_new(h->gateway->store, h->device_workers,
-                                 gate_listeners_max(h->gate), check_orders);
+    h->listeners = listeners_new(h->gateway, h->device_workers,
+                                 gate_listeners_max(h->gate), check_poll);
 }
 
 void http_start_for_device(struct request *r)
 {
     struct http *http = r->http->http;
 
-    if (r->op == S3_OP_EdgeListen && edge_listen_wait_ms(r) > 0) {
+    if ((r->op == S3_OP_EdgeListen || r->op == S3_OP_EdgeFollowed) &&
+        edge_listen_wait_ms(r) > 0) {
         listeners_hold(http->listeners, r, edge_listen_wait_ms(r));
     } else if (is_backlog(r)) {
         r->queued_us = clock_mono_us();

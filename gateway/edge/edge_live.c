@@ -1,0 +1,124 @@
+/* /-/edge/v1/live: a GET asks whether somebody follows the device, and a POST
+ * brings its live pieces in a batch. Both get 200 if so, and otherwise 204.
+ * For a GET that may wait, listeners.h asks again when somebody begins. */
+#include "gateway/edge/edge_live.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/text.h"
+#include "fleet/batch.h"
+#include "fleet/edge_policy.h"
+#include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_terms.h"
+#include "gateway/gateway_internal.h"
+#include "gateway/http/request.h"
+#include "gateway/live/live_hub.h"
+#include "meta/tables/devices/meta_device.h"
+#include "store/identity/access.h"
+
+static const char *metadata_of(const struct batch_object *o, const char *name)
+{
+    for (size_t i = 0; i < o->pair_count; i++) {
+        if (strcmp(o->pairs[i].name, name) == 0) {
+            return o->pairs[i].value;
+        }
+    }
+    return nullptr;
+}
+
+static void publish(struct request *r, const struct batch_object *o,
+                    const char *bucket, enum live_kind kind)
+{
+    struct live_piece piece = {
+        .age_ms = (clock_mono_us() - r->start_us) / 1000,
+        .received_ms = r->date_ms,
+        .taken_ms = o->time_ms,
+        .number = r->user->device,
+        .first_line = live_first_line(metadata_of(o, EDGE_FIRST_LINE),
+                                      metadata_of(o, EDGE_INDEX)),
+        .kind = kind,
+        .bucket = bucket,
+        .key = o->key,
+        .device = r->user->name + strlen(ACCESS_DEVICE_PREFIX)};
+    struct access_bucket *access = nullptr;
+    struct buf bytes = {};
+
+    CHECK(r->user->device != 0);
+    if (access_bucket(r->store, bucket, &access, nullptr) != 0) {
+        return;
+    }
+    piece.site = access->site;
+    access_bucket_free(access);
+    batch_content(o, &bytes);
+    piece.bytes = bytes.data;
+    piece.len = bytes.len;
+    live_hub_publish(r->gateway->live, &piece);
+    buf_free(&bytes);
+}
+
+void edge_live_stored(struct request *r, const struct batch_object *o,
+                      const char *bucket)
+{
+    if (o->content_type != nullptr &&
+        strcmp(o->content_type, LIVE_CONTENT_TYPE) == 0 &&
+        live_hub_is_followed(r->gateway->live, bucket, o->key)) {
+        publish(r, o, bucket,
+                metadata_of(o, EDGE_READINGS) != nullptr ? LIVE_GATHERED
+                                                         : LIVE_LOGGED);
+    }
+}
+
+/* A piece needs the right that its object will need, or it is left out. */
+static int take_pieces(struct request *r, const char *bucket, struct err *err)
+{
+    struct batch_reader reader;
+    bool more = true;
+    int rc = batch_open(&reader, r->document.data, r->document.len, err);
+
+    while (rc == 0 && more) {
+        struct batch_object o;
+
+        rc = batch_next(&reader, &o, &more, err);
+        if (rc == 0 && more && (o.flags & ~BATCH_SEALED) == 0 &&
+            strlen(o.key) <= META_KEY_MAX && text_utf8(o.key, strlen(o.key)) &&
+            edge_batch_may_put(r, &o, bucket)) {
+            publish(r, &o, bucket, LIVE_PIECE);
+        }
+    }
+    return rc;
+}
+
+static void answer(struct request *r, const struct meta_device *d)
+{
+    char *bucket = device_setting(d, "bucket");
+    char *prefix = device_setting(d, "prefix");
+    struct err err = {};
+
+    if (!live_hub_is_followed(r->gateway->live, bucket, prefix)) {
+        reply(r, 204);
+    } else if (r->op == S3_OP_EdgeLive && take_pieces(r, bucket, &err) != 0) {
+        edge_error(r, 400, "%s", err.text);
+    } else {
+        reply(r, 200);
+    }
+    free(bucket);
+    free(prefix);
+}
+
+void edge_live(struct request *r)
+{
+    struct meta_device d = {};
+    struct err err = {};
+    int rc = meta_device_local(r->store->meta, r->user->device, &d, &err);
+
+    if (rc == 0 && d.state == META_DEVICE_ENROLLED) {
+        answer(r, &d);
+    } else if (rc == 0 || rc == ERR_NOT_FOUND) {
+        edge_error(r, 403, "the device is not enrolled, or was revoked");
+    } else {
+        edge_error(r, 503, "%s", err.text);
+    }
+    meta_device_free(&d);
+}
