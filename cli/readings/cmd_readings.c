@@ -8,10 +8,13 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/moment.h"
 #include "cli/frame/warnings.h"
+#include "cli/readings/readings_follow.h"
+#include "cli/readings/readings_latest.h"
 #include "cli/readings/readings_rows.h"
 #include "cli/readings/readings_run.h"
 #include "client/s3_client.h"
@@ -31,6 +34,8 @@ struct options {
     struct config_list columns;
     struct readings_shape shape;
     uint64_t every_ms;
+    bool follow, latest;
+    char *place;
     bool skip_unreadable;
     bool quiet;
 };
@@ -59,9 +64,10 @@ static const struct config_row table[] = {
     CLI_FLAG("bare", bare,
              "Record the columns beside the folder, so that polars can read it "
              "without a pattern."),
-    CLI_TEXT("format", format, "NAME",
-             "Print jsonl (the default) or csv. With --output, the format is "
-             "parquet."),
+    CLI_TEXT(
+        "format", format, "NAME",
+        "Print jsonl (the default) or csv, or with --follow, jsonl or influx "
+        "(InfluxDB's line protocol). With --output, the format is parquet."),
     CLI_LIST("column", columns, "NAME:TYPE",
              "Add a column for the member NAME, or change its type: double, "
              "integer, text or boolean."),
@@ -75,6 +81,14 @@ static const struct config_row table[] = {
              "and its time resolved."),
     CLI_ROW(struct options, "every", DURATION, every_ms, NULL, 0, 0, "TIME",
             "Keep running, and update the folder again after each such pause."),
+    CLI_FLAG("follow", follow,
+             "Keep running, and print each new reading once. The same command "
+             "goes on where it has stopped."),
+    CLI_TEXT("place", place, "FILE",
+             "Keep the place of --follow in FILE. Default: a file in "
+             "~/.local/state/godwit/follow."),
+    CLI_FLAG("latest", latest,
+             "Print the newest reading of each device and key, with its age."),
     CLI_FLAG("skip-unreadable", skip_unreadable,
              "Omit and count objects that cannot be opened, instead of failing "
              "their hour, and succeed although readings were left out."),
@@ -93,14 +107,53 @@ static bool is_format(const struct options *o, const char *name)
     return o->format != NULL && strcmp(o->format, name) == 0;
 }
 
+static enum readings_format format_of(const struct options *o)
+{
+    if (is_format(o, "csv")) {
+        return READINGS_CSV;
+    }
+    return is_format(o, "influx") ? READINGS_INFLUX : READINGS_JSONL;
+}
+
+/* Returns why the options for live readings cannot be used, or nullptr. */
+static const char *live_objection(const struct options *o)
+{
+    bool is_live = o->follow || o->latest;
+
+    if (o->follow + o->latest + (o->output != nullptr) > 1) {
+        return "--follow, --latest and --output exclude each other";
+    }
+    if (!o->follow && (o->place != nullptr || is_format(o, "influx"))) {
+        return o->place != nullptr ? "--place needs --follow"
+                                   : "--format influx needs --follow";
+    }
+    if (o->place != nullptr && o->place[0] == '\0') {
+        return "--place needs the name of a file";
+    }
+    if (o->common.json && is_format(o, "influx")) {
+        return "--json and --format influx exclude each other";
+    }
+    if (is_live && o->until != nullptr) {
+        return "--until: live readings have no end";
+    }
+    if (is_live && is_format(o, "csv")) {
+        return "--format csv: the columns of live readings are not known in "
+               "advance; use jsonl";
+    }
+    return nullptr;
+}
+
 /* Returns why the options cannot be used, or NULL. */
 static const char *objection(const struct options *o)
 {
     bool printing = o->output == NULL, parquet = is_format(o, "parquet");
 
-    if (o->format != NULL && !parquet && !is_format(o, "csv") &&
-        !is_format(o, "jsonl")) {
-        return "--format: expected jsonl, csv or parquet";
+    if (o->format != NULL &&
+        !names_have(STRINGS("jsonl", "csv", "parquet", "influx"), o->format)) {
+        return "--format: expected jsonl, csv, parquet or influx";
+    }
+    if (live_objection(o) != nullptr) {
+        return live_objection(o);
     }
     if (!printing && strstr(o->output, "://") != NULL) {
         return "--output must be a local folder: a store would get the "
@@ -218,7 +271,8 @@ static int pass(const struct options *o, struct readings_job *job,
     if (rc != 0 || (rc = cli_open(&o->common, &c, err)) != 0) {
         return rc;
     }
-    rc = readings_run(job, c, err);
+    rc = o->latest ? readings_latest_print(job, c, err)
+                   : readings_run(job, c, err);
     s3_client_free(c);
     return rc;
 }
@@ -284,6 +338,34 @@ static int keep_folder(const struct options *o, struct readings_job *job,
     return rc;
 }
 
+/* Followers that print different lines have different places. */
+static int follow(const struct options *o, const struct readings_job *job,
+                  struct err *err)
+{
+    struct buf choices = {};
+    int rc;
+
+    buf_printf(&choices, "%d %d %d\n%s\n%s", job->format, o->shape.flatten,
+               o->shape.senml, o->shape.time != nullptr ? o->shape.time : "",
+               o->since != nullptr ? o->since : "");
+    for (size_t i = 0; i < o->where.count; i++) {
+        buf_printf(&choices, "\n%s", o->where.items[i]);
+    }
+    rc = readings_follow(job, &o->common, o->place, (const char *)choices.data,
+                         err);
+    buf_free(&choices);
+    return rc;
+}
+
+static int run(const struct options *o, struct readings_job *job,
+               struct err *err)
+{
+    if (o->follow) {
+        return follow(o, job, err);
+    }
+    return o->output != nullptr ? keep_folder(o, job, err) : pass(o, job, err);
+}
+
 /* Finds every mistake that it can before a folder is created. */
 static int check(const struct options *o, const char *place,
                  const struct cli_target *target, struct readings_job *job,
@@ -321,7 +403,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         .skip_unreadable = o->skip_unreadable,
         .quiet = o->quiet,
         .json = o->common.json,
-        .csv = is_format(o, "csv")};
+        .format = format_of(o)};
     struct cli_target target = {0};
     struct seal_names names;
     int rc = cli_target(argv[rest], false, &target, err);
@@ -338,7 +420,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (rc == 0) {
         job.source.bucket = target.bucket;
         job.source.prefix = target.key;
-        rc = o->output != NULL ? keep_folder(o, &job, err) : pass(o, &job, err);
+        rc = run(o, &job, err);
     }
     mem_wipe(&names, sizeof names);
     unseal_identities_free(&job.identities);
@@ -356,7 +438,10 @@ const struct cli_command cli_readings = {
     "and no plaintext reaches a server.\n\n"
     "With --output, keep a folder of hourly Parquet files instead, for DuckDB, "
     "pandas and the like. A repeated run fetches only the hours that have "
-    "changed. The output is not encrypted.",
+    "changed. The output is not encrypted.\n\n"
+    "With --follow or --latest, it also gets the readings that devices have "
+    "not "
+    "delivered yet, which are sealed in the same way.",
     table,
     CLI_ACT(act, struct options, 1, 1),
 };

@@ -19,6 +19,7 @@
 #include "crypto/seal/age.h"
 #include "crypto/seal/seal.h"
 #include "fleet/edge_policy.h"
+#include "fleet/live.h"
 
 #define THREADS 8
 #define SLOTS 32
@@ -36,6 +37,7 @@ struct slot {
     struct buf bytes;
     char *device;
     bool is_log;
+    uint32_t first_line;
     uint64_t first_ms, last_ms; /* its readings lie between these */
     struct readings_single single;
 };
@@ -87,6 +89,9 @@ static int take_headers(void *arg, const struct s3_info *info, struct err *err)
         readings_single_describe(&info->response, &s->single);
     }
     take_times(s, info);
+    s->first_line = live_first_line(
+        http_response_header(&info->response, "x-amz-meta-" EDGE_FIRST_LINE),
+        http_response_header(&info->response, "x-amz-meta-" EDGE_INDEX));
     s->is_log =
         device != NULL && s->object->kind == READINGS_LINES &&
         http_response_header(&info->response, "x-amz-meta-readings") == NULL;
@@ -144,6 +149,23 @@ static enum readings_outcome classify_failure(const struct slot *s)
     return s->rc == ERR_LIMIT ? READINGS_UNREADABLE : READINGS_FAILED;
 }
 
+int readings_fetcher_open(struct readings_fetcher *f, const struct buf *bytes,
+                          const struct buf **text, struct err *err)
+{
+    if (f->opener != NULL) {
+        *text = &f->text;
+        return unseal_many_open(f->opener, bytes, READINGS_OBJECT_MAX, &f->text,
+                                err);
+    }
+    if (seal_is_envelope(bytes->data, bytes->len) ||
+        age_is_file(bytes->data, bytes->len)) {
+        err_set(err, ERR_DENIED, "it is sealed: give its key with --identity");
+        return ERR_DENIED;
+    }
+    *text = bytes;
+    return 0;
+}
+
 static enum readings_outcome open_slot(struct readings_fetcher *f,
                                        const struct slot *s,
                                        const struct buf **text, struct err *err)
@@ -152,20 +174,9 @@ static enum readings_outcome open_slot(struct readings_fetcher *f,
         *err = s->err;
         return classify_failure(s);
     }
-    if (f->opener != NULL) {
-        *text = &f->text;
-        return unseal_many_open(f->opener, &s->bytes, READINGS_OBJECT_MAX,
-                                &f->text, err) == 0
-                   ? READINGS_READ
-                   : READINGS_UNREADABLE;
-    }
-    if (seal_is_envelope(s->bytes.data, s->bytes.len) ||
-        age_is_file(s->bytes.data, s->bytes.len)) {
-        err_set(err, ERR_DENIED, "it is sealed: give its key with --identity");
-        return READINGS_UNREADABLE;
-    }
-    *text = &s->bytes;
-    return READINGS_READ;
+    return readings_fetcher_open(f, &s->bytes, text, err) == 0
+               ? READINGS_READ
+               : READINGS_UNREADABLE;
 }
 
 static int visit(struct readings_fetcher *f, const struct slot *s,
@@ -175,6 +186,7 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
         .name = s->object->name,
         .device = s->device,
         .is_log = s->is_log,
+        .first_line = s->first_line,
         .time_ms = s->object->time_ms,
         .reach = s->object->reach,
         .received_ms = s->object->received_ms};
@@ -196,7 +208,9 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
         readings_single_line(&s->single, s->object, s->device, text, &line);
         text = &line;
     }
-    if (outcome == READINGS_READ) {
+    if (outcome == READINGS_READ && v->text != nullptr) {
+        rc = v->text(v->arg, &origin, text, err);
+    } else if (outcome == READINGS_READ) {
         rc = readings_parse(&origin, text->data, text->len, v->reading, v->arg,
                             err);
     }

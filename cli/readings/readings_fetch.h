@@ -8,6 +8,7 @@
 #include "cli/readings/readings_plan.h"
 #include "cli/readings/readings_rows.h"
 
+struct buf;
 struct readings_fetcher;
 struct unseal_identities;
 
@@ -28,6 +29,9 @@ enum readings_outcome {
 
 struct readings_visitor {
     reading_sink_f reading;
+    /* If this is set, it gets each object's text instead of its readings. */
+    int (*text)(void *arg, const struct reading_origin *origin,
+                const struct buf *text, struct err *err);
     /* Is called for each object, after its readings. If the object could not
      * be read, @err has the reason, and there were no readings. */
     int (*object)(void *arg, const struct readings_object *o,
@@ -44,6 +48,12 @@ struct readings_fetcher *readings_fetcher_new(
     struct s3_client *c, const char *bucket,
     const struct unseal_identities *identities);
 void readings_fetcher_free(struct readings_fetcher *f);
+
+/* Opens the @bytes of an object. *@text is valid until the next use of @f. */
+[[nodiscard]] int readings_fetcher_open(struct readings_fetcher *f,
+                                        const struct buf *bytes,
+                                        const struct buf **text,
+                                        struct err *err);
 
 /* Returns the first error of @v's functions. */
 int readings_fetch(struct readings_fetcher *f, const struct readings_hour *hour,

@@ -20,9 +20,10 @@ struct json_node;
 
 /* What is known of an object beside its lines. Its strings may be any bytes. */
 struct reading_origin {
-    const char *name;   /* the plain key */
-    const char *device; /* NULL if the store has not recorded it */
-    bool is_log;        /* it is known not to come from a gather rule */
+    const char *name;    /* the plain key */
+    const char *device;  /* NULL if the store has not recorded it */
+    bool is_log;         /* it is known not to come from a gather rule */
+    uint32_t first_line; /* as in struct live_piece */
     uint64_t time_ms, received_ms;
     struct readings_span reach;
 };
@@ -43,6 +44,11 @@ struct reading {
     bool left_out; /* its line stands for a content that was too large */
     struct reading_member *members;
     size_t count;
+    /* Only readings_live.h sets these: its id, the name of its SenML record if
+     * it is one, and its line's number in its stream. */
+    const char *id, *record;
+    uint32_t line;
+    uint64_t now_ms; /* Unless this is 0, the reading is shown with its age. */
 };
 
 /* The reading is valid only during the call. An error ends the work. */

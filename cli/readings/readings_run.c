@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/files/fs.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -24,7 +23,6 @@
 
 /* Raise it when the same objects give other rows, so that files are rebuilt. */
 #define ROWS_VERSION 1
-#define PRINT_BYTES ((size_t)64 << 10) /* collected for one write */
 #define SKIPS_NAMED 10
 /* Columns are final once the survey has seen so many readings, or so many hours
  * from the first with readings. */
@@ -63,32 +61,13 @@ struct run {
     bool hour_shrank;
     /* For standard output. */
     struct buf text;
-    bool to_terminal, cannot_print;
+    bool cannot_print;
     /* For the report. */
     bool has_wrong_names; /* the key of --names opens nothing in the bucket */
     uint64_t readings, untimed, written, current, removed, failed;
     struct omitted omitted;
     struct readings_count doubted, taken; /* see enum readings_outcome */
 };
-
-/* Names from the store stay text on a terminal. */
-__attribute__((format(printf, 1, 2))) static void say(const char *fmt, ...)
-{
-    struct buf text = {0}, safe = {0};
-    va_list ap;
-
-    va_start(ap, fmt);
-    buf_vprintf(&text, fmt, ap);
-    va_end(ap);
-    for (size_t i = 0; i < text.len; i++) {
-        text.data[i] = text.data[i] == '\n' ? '?' : text.data[i];
-    }
-    readings_for_terminal((const char *)text.data, &safe);
-    fprintf(stderr, "%sgodwit readings: %s\n",
-            isatty(STDERR_FILENO) ? "\r\033[K" : "", safe.data);
-    buf_free(&text);
-    buf_free(&safe);
-}
 
 static const char *plural(uint64_t n)
 {
@@ -214,7 +193,6 @@ static int take_shaped(void *arg, const struct reading *r, struct err *err)
 {
     struct run *run = arg;
     const struct readings_job *job = run->job;
-    char time[TEXT_TIME_MAX];
 
     /* Nobody knows the own time of a reading that its line lacks. */
     if (!reading_matches(r, &job->where) ||
@@ -228,10 +206,7 @@ static int take_shaped(void *arg, const struct reading *r, struct err *err)
     }
     if (run->survey == NULL &&
         run->omitted.readings + run->hour_omitted.readings++ < SKIPS_NAMED) {
-        say("left out the reading %s of %s at %s: it was too large for a line, "
-            "and is an object of its own",
-            r->key, r->device != NULL ? r->device : "a device",
-            text_iso8601(r->time_ms, time));
+        readings_say_left_out(r);
     }
     return 0;
 }
@@ -282,7 +257,7 @@ static int after_object(void *arg, const struct readings_object *o,
 
     progress_add(run->progress, (int64_t)o->size);
     if (stops_hour(run->job, o, outcome)) {
-        say("s3://%s/%s: %s", bucket, o->name, err->text);
+        readings_say("s3://%s/%s: %s", bucket, o->name, err->text);
         return err_set(err, ERR_IO, "%s",
                        outcome != READINGS_UNREADABLE
                            ? "an object could not be fetched"
@@ -301,7 +276,7 @@ static int after_object(void *arg, const struct readings_object *o,
     }
     run->hour_omitted.singles += o->kind != READINGS_LINES;
     if (run->omitted.objects + run->hour_omitted.objects++ < SKIPS_NAMED) {
-        say("skipped s3://%s/%s: %s", bucket, o->name, err->text);
+        readings_say("skipped s3://%s/%s: %s", bucket, o->name, err->text);
     }
     return 0;
 }
@@ -309,8 +284,10 @@ static int after_object(void *arg, const struct readings_object *o,
 static int read_hour(struct run *run, const struct readings_hour *hour,
                      reading_sink_f sink, struct err *err)
 {
-    const struct readings_visitor v = {take_reading, after_object, run,
-                                       strict_period(run->job)};
+    const struct readings_visitor v = {.reading = take_reading,
+                                       .object = after_object,
+                                       .arg = run,
+                                       .period = strict_period(run->job)};
 
     run->sink = sink;
     run->hour_readings = 0;
@@ -325,8 +302,8 @@ static void count_hour(struct run *run, const struct readings_hour *hour,
     char time[TEXT_TIME_MAX];
 
     if (rc != 0) {
-        say("the hour %.13s failed: %s", text_iso8601(hour->start_ms, time),
-            err->text);
+        readings_say("the hour %.13s failed: %s",
+                     text_iso8601(hour->start_ms, time), err->text);
         run->failed++;
         return;
     }
@@ -365,8 +342,10 @@ static int survey_object(void *arg, const struct readings_object *o,
 /* Surveys the first hours. Failures are reported when they are read again. */
 static void choose_columns(struct run *run)
 {
-    const struct readings_visitor v = {take_reading, survey_object, run,
-                                       strict_period(run->job)};
+    const struct readings_visitor v = {.reading = take_reading,
+                                       .object = survey_object,
+                                       .arg = run,
+                                       .period = strict_period(run->job)};
     struct readings_job *job = run->job;
     bool stale = false, enough = job->chosen && !job->table.is_open;
     struct omitted omitted;
@@ -509,48 +488,39 @@ static int update_folder(struct run *run, struct err *err)
 
 static int print_text(struct run *run, struct err *err)
 {
-    if (run->to_terminal && run->text.len > 0) {
-        struct buf safe = {0};
-        readings_for_terminal((const char *)run->text.data, &safe);
-        buf_free(&run->text);
-        run->text = safe;
-    }
-    if (fs_write_all(STDOUT_FILENO, run->text.data, run->text.len) != 0) {
-        run->cannot_print = true;
-        return err_errno(err, "could not write to standard output");
-    }
-    buf_clear(&run->text);
-    return 0;
+    int rc = readings_print(&run->text, err);
+
+    run->cannot_print = rc != 0;
+    return rc;
 }
 
 static int print_reading(void *arg, const struct reading *r, struct err *err)
 {
     struct run *run = arg;
 
-    if (run->job->csv) {
+    if (run->job->format == READINGS_CSV) {
         readings_row_fill(&run->row, &run->job->table, r);
         readings_csv_row(&run->job->table, &run->row, &run->text);
     } else {
         readings_json_line(r, &run->text);
     }
-    return run->text.len >= PRINT_BYTES ? print_text(run, err) : 0;
+    return run->text.len >= READINGS_PRINT_BYTES ? print_text(run, err) : 0;
 }
 
 static int print_hours(struct run *run, struct err *err)
 {
     uint64_t bytes = 0;
 
-    if (run->job->csv) {
+    if (run->job->format == READINGS_CSV) {
         choose_columns(run);
         readings_csv_header(&run->job->table, &run->text);
     }
     for (size_t i = 0; i < run->plan.hour_count; i++) {
         bytes += run->plan.hours[i].bytes;
     }
-    run->to_terminal = isatty(STDOUT_FILENO);
     progress_free(run->progress);
-    run->progress =
-        progress_new("readings", bytes, run->job->quiet || run->to_terminal);
+    run->progress = progress_new("readings", bytes,
+                                 run->job->quiet || isatty(STDOUT_FILENO));
     for (size_t i = 0; i < run->plan.hour_count; i++) {
         int rc = read_hour(run, &run->plan.hours[i], print_reading, err);
         if (run->cannot_print) {
@@ -571,7 +541,8 @@ static void report_misfits(const struct readings_row *row)
         buf_printf(&names, "%s\"%.*s\"", names.len > 0 ? ", " : "",
                    READINGS_NAME_MAX, *name);
     }
-    say("%" PRIu64
+    readings_say(
+        "%" PRIu64
         " value%s went into the column rest, from %s%s; "
         "--column NAME:TYPE adds or changes a column, but converts no value, "
         "and --flatten makes "
@@ -602,7 +573,8 @@ static void report_neighbour(const struct run *run)
         }
     }
     if (is_folder && neighbour != NULL) {
-        say("the prefix %s also selects objects such as %s; end it with a "
+        readings_say(
+            "the prefix %s also selects objects such as %s; end it with a "
             "slash for that folder alone",
             prefix, neighbour);
     }
@@ -615,7 +587,8 @@ static void report_doubts(const struct run *run)
     uint64_t doubted = listed->count + run->doubted.count;
 
     if (doubted > 0) {
-        say("passed over %" PRIu64
+        readings_say(
+            "passed over %" PRIu64
             " object%s below a gather rule's prefix, such as %s; if those are "
             "readings from a time without the rule, they are missing, and "
             "godwit cp fetches them",
@@ -623,7 +596,8 @@ static void report_doubts(const struct run *run)
             listed->count > 0 ? listed->first : run->doubted.first);
     }
     if (run->taken.count > 0) {
-        say("took %" PRIu64
+        readings_say(
+            "took %" PRIu64
             " object%s from before a gather rule as readings, such as %s; "
             "a watched file of that time looks the same",
             run->taken.count, plural(run->taken.count), run->taken.first);
@@ -636,31 +610,35 @@ static void report(const struct run *run)
     const struct readings_plan *p = &run->plan;
 
     if (p->undone[0] != '\0') {
-        say("readings from %s may be missing because of a restore", p->undone);
+        readings_say("readings from %s may be missing because of a restore",
+                     p->undone);
     }
     if (run->omitted.objects > 0) {
-        say("skipped %" PRIu64 " unreadable object%s", run->omitted.objects,
-            plural(run->omitted.objects));
+        readings_say("skipped %" PRIu64 " unreadable object%s",
+                     run->omitted.objects, plural(run->omitted.objects));
     }
     if (run->omitted.readings > 0) {
-        say("left out %" PRIu64 " large reading%s", run->omitted.readings,
-            plural(run->omitted.readings));
+        readings_say("left out %" PRIu64 " large reading%s",
+                     run->omitted.readings, plural(run->omitted.readings));
     }
     if (p->other_sealed > 0) {
-        say("left out %" PRIu64 " object%s whose name looks sealed: %s",
+        readings_say(
+            "left out %" PRIu64 " object%s whose name looks sealed: %s",
             p->other_sealed, plural(p->other_sealed),
             job->source.names != NULL
                 ? "--names has another key, or it was moved to another folder"
                 : "--names opens such names");
     }
     if (p->strays > 0) {
-        say("left out %" PRIu64
+        readings_say(
+            "left out %" PRIu64
             " object%s beside gathered ones, such as %s: agents up to 0.3.0 "
             "store readings over 4 KiB like that",
             p->strays, plural(p->strays), p->first_stray);
     }
     if (run->untimed > 0) {
-        say("%" PRIu64
+        readings_say(
+            "%" PRIu64
             " reading%s had no valid time in %s, and got that of the device",
             run->untimed, plural(run->untimed),
             job->shape.senml ? "bt and t" : job->shape.time);
@@ -669,12 +647,14 @@ static void report(const struct run *run)
         return;
     }
     if (run->plan.count == 0) {
-        say("found no object named TIME-ID.jsonl for this prefix and period, "
+        readings_say(
+            "found no object named TIME-ID.jsonl for this prefix and period, "
             "and %" PRIu64 " with other names",
             run->plan.others);
     }
     if (p->ungathered > 0 && p->other_sealed == 0) {
-        say("no gather rule seems to cover %" PRIu64
+        readings_say(
+            "no gather rule seems to cover %" PRIu64
             " object%s, such as %s; if those are readings, add a rule with "
             "godwit edge enroll --gather or godwit edge policy",
             p->ungathered, plural(p->ungathered), p->first_ungathered);
@@ -683,20 +663,23 @@ static void report(const struct run *run)
     report_neighbour(run);
     if (run->plan.count == 0 && job->source.names != NULL &&
         !run->has_wrong_names) {
-        say("omit --names unless the devices seal their objects' names");
+        readings_say(
+            "omit --names unless the devices seal their objects' names");
     }
     if (run->written > 0 && run->readings == 0 && run->current == 0 &&
         job->where.count > 0) {
-        say("no reading matches --where; names and values must match exactly");
+        readings_say(
+            "no reading matches --where; names and values must match exactly");
     }
     if (run->row.misfits > 0) {
         report_misfits(&run->row);
     }
     if (job->folder != NULL) {
-        say("%s: wrote %" PRIu64 " reading%s in %" PRIu64 " file%s; %" PRIu64
-            " unchanged, %" PRIu64 " removed",
-            job->folder->path, run->readings, plural(run->readings),
-            run->written, plural(run->written), run->current, run->removed);
+        readings_say("%s: wrote %" PRIu64 " reading%s in %" PRIu64
+                     " file%s; %" PRIu64 " unchanged, %" PRIu64 " removed",
+                     job->folder->path, run->readings, plural(run->readings),
+                     run->written, plural(run->written), run->current,
+                     run->removed);
     }
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/settings/config.h"
 #include "cli/readings/readings_folder.h"
+#include "cli/readings/readings_output.h"
 #include "cli/readings/readings_shape.h"
 #include "cli/transfer/unseal.h"
 
@@ -24,7 +25,7 @@ struct readings_job {
     bool quiet;
     bool json; /* with a folder: print the counts of each pass */
     struct readings_folder *folder; /* NULL: print to standard output */
-    bool csv;                       /* instead of JSON Lines */
+    enum readings_format format;    /* of what is printed */
     struct readings_table table;
     bool chosen;    /* the table has its columns */
     bool succeeded; /* the last pass did */

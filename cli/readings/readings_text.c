@@ -116,6 +116,16 @@ void readings_csv_row(const struct readings_table *t,
 
 /* ---- JSON Lines ---- */
 
+#define ID "reading_id"
+#define AGE "age_seconds"
+
+static bool is_reserved(const struct reading *r, const char *name)
+{
+    return readings_table_reserves(name) ||
+           (r->id != nullptr && strcmp(name, ID) == 0) ||
+           (r->now_ms != 0 && strcmp(name, AGE) == 0);
+}
+
 /* Returns how many members it left out. */
 static size_t put_members(const struct reading *r, bool reserved,
                           struct json_writer *w)
@@ -124,7 +134,7 @@ static size_t put_members(const struct reading *r, bool reserved,
 
     for (size_t i = 0; i < r->count; i++) {
         const struct reading_member *m = &r->members[i];
-        if (readings_table_reserves(m->name) == reserved) {
+        if (is_reserved(r, m->name) == reserved) {
             buf_append(json_write_value(w, m->name), m->value->raw,
                        m->value->raw_len);
             left--;
@@ -164,6 +174,13 @@ void readings_json_line(const struct reading *r, struct buf *out)
         json_write_raw(&w, "device", "null");
     }
     json_write_text(&w, "key", r->key);
+    if (r->id != nullptr) {
+        json_write_text(&w, ID, r->id);
+    }
+    if (r->now_ms != 0) {
+        json_write_raw(&w, AGE, "%.1f",
+                       ((double)r->now_ms - (double)r->time_ms) / 1000);
+    }
     if (put_members(r, false, &w) > 0) {
         json_write_object(&w, "rest");
         put_members(r, true, &w);

@@ -1,0 +1,265 @@
+#include "cli/readings/readings_latest.h"
+
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "cli/readings/readings_live.h"
+#include "cli/readings/readings_output.h"
+
+/* Devices that nobody has followed get so long to send their pieces. The wait
+ * goes on while more come, but not for ever. */
+constexpr uint64_t WAKING_MS = 600;
+constexpr uint64_t WAKING_MORE_MS = 100;
+constexpr uint64_t WAKING_MAX_MS = 3000;
+
+/* ---- the newest lines of an object ---- */
+
+struct picking {
+    const struct readings_job *job;
+    reading_sink_f sink;
+    void *arg;
+    bool has_given; /* a row of the present line */
+};
+
+static int give(void *arg, const struct reading *r, struct err *err)
+{
+    struct picking *p = arg;
+
+    p->has_given = true;
+    return p->sink(p->arg, r, err);
+}
+
+/* Appends the key of a gathered line as it is written there, which spares the
+ * parsing of all older lines. A log's lines have one key, and get "". */
+static void put_key(const struct readings_lines *lines, const char *line,
+                    size_t len, struct buf *out)
+{
+    static const char member[] = ",\"key\":\"";
+    const char *start = memmem(line, len, member, strlen(member));
+    const char *end = line + len, *p;
+
+    buf_str(out, "");
+    if (lines->origin->is_log || start == nullptr) {
+        return;
+    }
+    start += strlen(member);
+    for (p = start; p < end && *p != '"'; p++) {
+        p += *p == '\\' && p + 1 < end;
+    }
+    buf_append(out, start, (size_t)(p - start));
+}
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static uint32_t count_breaks(const struct readings_lines *lines)
+{
+    uint32_t count = 0;
+
+    for (size_t at = 0; at < lines->len; at++, count++) {
+        const char *found = memchr(lines->text + at, '\n', lines->len - at);
+
+        if (found == nullptr) {
+            break;
+        }
+        at = (size_t)(found - lines->text);
+    }
+    return count;
+}
+
+/* Goes backwards. The records of SenML packs may differ from pack to pack, so
+ * all of those are read. */
+static int pick(void *arg, const struct readings_lines *lines, struct err *err)
+{
+    struct picking *p = arg;
+    uint32_t number = lines->first + count_breaks(lines);
+    struct buf key = {};
+    void *given = nullptr;
+    int rc = 0;
+
+    for (size_t end = lines->len; end > 0 && rc == 0; number--) {
+        const char *before = memrchr(lines->text, '\n', end);
+        size_t at = before != nullptr ? (size_t)(before - lines->text) + 1 : 0;
+        size_t len = end - at;
+
+        end = at > 0 ? at - 1 : 0;
+        buf_clear(&key);
+        put_key(lines, lines->text + at, len, &key);
+        if (len == 0 || tfind(key.data, &given, by_text) != nullptr) {
+            continue;
+        }
+        p->has_given = false;
+        rc = readings_lines_give(p->job, lines, number, lines->text + at, len,
+                                 give, p, err);
+        if (p->has_given && !p->job->shape.senml) {
+            void *node = tsearch(mem_strdup((char *)key.data), &given, by_text);
+
+            CHECK(node != nullptr);
+        }
+    }
+    tdestroy(given, free);
+    buf_free(&key);
+    return rc;
+}
+
+static int read_stored(struct readings_live *live, struct err *err)
+{
+    struct readings_listing listing = {};
+    struct readings_arrivals found = {};
+    int rc;
+
+    do {
+        rc = readings_live_list(live, READINGS_NEWEST, &listing, &found, err);
+        if (rc == 0) {
+            rc = readings_live_fetch(live, &found, err);
+        }
+    } while (rc == 0 && listing.until != nullptr);
+    readings_arrivals_free(&found);
+    readings_listing_free(&listing);
+    return rc;
+}
+
+int readings_latest_stored(const struct readings_job *job, struct s3_client *c,
+                           reading_sink_f sink, void *arg, struct err *err)
+{
+    struct picking p = {.job = job, .sink = sink, .arg = arg};
+    struct readings_live *live = readings_live_new(
+        job, c, &(struct readings_taker){.take = pick, .arg = &p});
+    int rc = read_stored(live, err);
+
+    readings_live_free(live);
+    return rc;
+}
+
+/* ---- printing ---- */
+
+struct latest {
+    char *name; /* its device, key and SenML record */
+    uint64_t time_ms;
+    uint32_t number; /* of its line, which orders those of one millisecond */
+    struct buf line;
+};
+
+struct all_latest {
+    void *tree;
+    struct buf text;
+};
+
+static int by_name(const void *a, const void *b)
+{
+    const struct latest *x = a, *y = b;
+
+    return strverscmp(x->name, y->name);
+}
+
+static void latest_free(void *item)
+{
+    struct latest *l = item;
+
+    free(l->name);
+    buf_wipe(&l->line);
+    free(l);
+}
+
+static int keep_newest(void *arg, const struct reading *r, struct err *)
+{
+    struct all_latest *all = arg;
+    struct latest *fresh = mem_alloc(sizeof *fresh), **node, *kept;
+    struct reading shown = *r;
+
+    fresh->name =
+        mem_printf("%s\1%s\1%s", r->device != nullptr ? r->device : "", r->key,
+                   r->record != nullptr ? r->record : "");
+    node = tsearch(fresh, &all->tree, by_name);
+    CHECK(node != nullptr);
+    kept = *node;
+    if (kept != fresh) {
+        latest_free(fresh);
+    }
+    if (r->time_ms < kept->time_ms ||
+        (r->time_ms == kept->time_ms && r->line < kept->number)) {
+        return 0;
+    }
+    kept->time_ms = r->time_ms;
+    kept->number = r->line;
+    shown.id = nullptr;
+    shown.now_ms = clock_real_ms();
+    buf_clear(&kept->line);
+    readings_line(READINGS_JSONL, &shown, &kept->line);
+    return 0;
+}
+
+static void put_latest(const void *node, VISIT which, void *arg)
+{
+    const struct latest *l = *(struct latest *const *)node;
+    struct all_latest *all = arg;
+
+    if (which == postorder || which == leaf) {
+        buf_append(&all->text, l->line.data, l->line.len);
+    }
+}
+
+/* Reads what the servers have, and what comes until @until_ms. */
+static int read_pieces(struct readings_live *live, uint64_t until_ms,
+                       struct err *err)
+{
+    uint64_t last_ms = clock_mono_ms() + WAKING_MAX_MS;
+    struct readings_poll poll = {.age_max_ms = INT64_MAX};
+    bool is_waking = until_ms > 0;
+
+    for (;;) {
+        int rc = readings_live_poll(live, &poll, err);
+        uint64_t now = clock_mono_ms();
+
+        if (is_waking && poll.pieces > 0) {
+            until_ms = larger_u64(until_ms, now + WAKING_MORE_MS);
+        }
+        if (rc != 0 || (poll.pieces == 0 && now >= until_ms) ||
+            now >= last_ms) {
+            return rc;
+        }
+        poll.wait_ms = larger_u64(until_ms, now) - now;
+    }
+}
+
+int readings_latest_print(const struct readings_job *job, struct s3_client *c,
+                          struct err *err)
+{
+    struct all_latest all = {};
+    struct picking p = {.job = job, .sink = keep_newest, .arg = &all};
+    struct readings_live *live = readings_live_new(
+        job, c, &(struct readings_taker){.take = pick, .arg = &p});
+    struct readings_poll first = {.age_max_ms = INT64_MAX};
+    uint64_t begun_ms = clock_mono_ms();
+    /* The devices wake while the objects are read. */
+    int rc = readings_live_poll(live, &first, err);
+
+    if (rc == 0) {
+        rc = read_stored(live, err);
+    }
+    if (rc == 0) {
+        rc = read_pieces(live, first.has_begun ? begun_ms + WAKING_MS : 0, err);
+    }
+    if (rc == 0) {
+        twalk_r(all.tree, put_latest, &all);
+        if (all.text.len == 0 && !job->quiet) {
+            readings_say(
+                "found no gathered readings and no log lines for this "
+                "prefix and these filters");
+        }
+        rc = readings_print(&all.text, err);
+    }
+    buf_wipe(&all.text);
+    tdestroy(all.tree, latest_free);
+    readings_live_free(live);
+    return rc;
+}
