@@ -2318,6 +2318,29 @@ paths:
         "204": {description: "Nothing has changed"}
         "400": {$ref: "#/components/responses/EdgeError"}
         "403": {$ref: "#/components/responses/EdgeError"}
+  /-/edge/v1/live:
+    get:
+      operationId: EdgeFollowed
+      tags: [device itself]
+      summary: Whether somebody follows its readings (docs/internals/WIRE.md)
+      security: [{certificate: []}]
+      parameters:
+        - {name: wait, in: query, description: "Seconds for which to wait for a follower", schema: {type: integer, minimum: 0, maximum: 900, default: 240}}
+      responses:
+        "200": {description: "Somebody follows"}
+        "204": {description: "Nobody follows"}
+        "403": {$ref: "#/components/responses/EdgeError"}
+    post:
+      operationId: EdgeLive
+      tags: [device itself]
+      summary: Its newest readings, sealed, for its followers (docs/internals/WIRE.md)
+      security: [{certificate: []}]
+      requestBody: {required: true, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+      responses:
+        "200": {description: "Somebody still follows"}
+        "204": {description: "Nobody follows"}
+        "400": {$ref: "#/components/responses/EdgeError"}
+        "403": {$ref: "#/components/responses/EdgeError"}
   /-/edge/v1/kept:
     post:
       operationId: EdgeKept

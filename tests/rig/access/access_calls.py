@@ -116,6 +116,8 @@ PLAIN = {
     "ListMultipartUploads": ("GET", "uploads", "ListBucketMultipartUploads"),
     "Calendar": ("GET", "calendar", "ListBucketVersions"),
     "FindObjects": ("GET", {"query": "size > 0"}, "ListBucket"),
+    "ListArrivals": ("GET", {"arrivals": "all"}, "ListBucket"),
+    "GetLivePieces": ("GET", "live", "ListBucket"),
     "ListBucketInventoryConfigurations": ("GET", "inventory", "GetInventoryConfiguration"),
 }
 # Name, sub-resource, action, and the name of the deletion if there is one.
@@ -670,7 +672,8 @@ def public(w, name):
     return Call(method, path, lambda c: Verdict(security == []), by_anyone=True)
 
 
-@operation("EdgeRenew", "EdgeReport", "EdgeUpdate", "EdgeParcel", "EdgeSettings", "EdgeListen", "EdgeKept")
+@operation("EdgeRenew", "EdgeReport", "EdgeUpdate", "EdgeParcel", "EdgeSettings", "EdgeListen", "EdgeKept",
+           "EdgeFollowed", "EdgeLive")
 def of_device(w, name):
     method, path, _ = ROUTES[name]
     return Call(method, path, lambda c: Verdict(c.who.kind == "device"),

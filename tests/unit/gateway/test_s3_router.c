@@ -128,6 +128,8 @@ static const struct {
     {{"GET", 1, 0, 0, {"list-type=2"}}, S3_OP_ListObjectsV2},
     {{"GET", 1, 0, 0, {"query=size > 1"}}, S3_OP_FindObjects},
     {{"GET", 1, 0, 0, {"calendar="}}, S3_OP_Calendar},
+    {{"GET", 1, 0, 0, {"arrivals=all"}}, S3_OP_ListArrivals},
+    {{"GET", 1, 0, 0, {"live="}}, S3_OP_GetLivePieces},
     {{"GET", 1, 1, 0, {"query=size > 1"}}, S3_OP_GetObject},
     {{"GET", 1, 0, 0, {"uploads"}}, S3_OP_ListMultipartUploads},
     {{"POST", 1, 0, 0, {"delete"}}, S3_OP_DeleteObjects},
