@@ -654,6 +654,16 @@ def bench_listening():
     of_listening.traffic(Result("listening", "The traffic of a device that listens and keeps", rounds=1))
 
 
+def bench_live():
+    import of_live
+    of_live.fleet(Result("live", "Live readings of a fleet", of_live.SECONDS, rounds=1))
+
+
+def bench_unfollowed():
+    import of_live
+    of_live.unfollowed(Result("unfollowed", "The traffic of a device that nobody follows", rounds=1))
+
+
 def bench_listeners():
     import of_listening
     of_listening.fleet(Result("listeners", "A fleet that listens for requests", rounds=1), SECONDS)
@@ -758,6 +768,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large, "pu
            "bundles": bench_bundles, "erasure": bench_erasure,
            "links": bench_links, "fleet": bench_fleet,
            "fetch": bench_fetch, "listening": bench_listening, "listeners": bench_listeners,
+           "live": bench_live, "unfollowed": bench_unfollowed,
            "moves": bench_moves, "copies": bench_copies, "ceilings": bench_ceilings,
            "readings": bench_readings, "proxy": bench_proxy, "growth": bench_growth,
            "python": bench_python, "sync": bench_sync,

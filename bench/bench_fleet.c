@@ -12,6 +12,8 @@
  *     listen    tell the holdings, and begin to poll for orders
  *     idle N    go on polling for N seconds
  *     obey      go on until each has had a request, and reported it finished
+ *     hour H N  the first N deliver the readings that they gathered H hours ago
+ *     stream N  for N seconds, take a reading every ten, and send it live
  *
  * A device does what the agent does on the wire: the same TLS version, cipher
  * suites and deadlines, the next server after a failure, and growing pauses
@@ -29,12 +31,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "base/json/json_tree.h"
+#include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "crypto/digest.h"
@@ -43,14 +48,20 @@
 #include "edge-agent/sync/report_plan.h"
 #include "edge-agent/sync/sync_plan.h"
 #include "fleet/batch.h"
+#include "fleet/edge_policy.h"
 #include "fleet/hello.h"
 #include "fleet/listen.h"
+#include "fleet/live.h"
+#include "fleet/readings_name.h"
 
 #define READING_BYTES 200
 #define JOINING_MAX 96 /* "listen" is no rush: so many connect at a time */
 #define HOURLY_POLLS (3600 / LISTEN_WAIT_S)
 #define SWEEP_MS 100  /* how exact deadlines are */
 #define EVENTS_MAX 64 /* of one wait */
+constexpr uint64_t READING_MS = 10'000;
+constexpr unsigned HOUR_LINES = 3'600'000 / READING_MS;
+constexpr unsigned MINUTE_LINES = 60'000 / READING_MS; /* the default wait */
 
 enum phase { IDLE, PAUSED, HANDSHAKE, WRITING, READING };
 
@@ -71,6 +82,13 @@ struct device {
     bool awaited;              /* it counts in fleet.busy */
     char tag[65], request[17]; /* of its orders; the id that it has to report */
     unsigned wait_s, polls;
+
+    struct buf piece; /* a batch for followers that is yet to be sent */
+    struct buf group; /* the lines of its open group */
+    unsigned lines;
+    bool has_streamed; /* a whole group */
+    uint64_t tag_of_group, first_ms, reading_ms;
+    struct seal_segment *segment; /* of that group */
 };
 
 static struct {
@@ -82,9 +100,11 @@ static struct {
     FILE *ledger;
     struct device *devices;
     size_t count, busy;
+    bool streams;
     size_t joined; /* the first so many have been told to listen */
     struct {
-        unsigned long handshakes, stored, repeated, refusals, failures, polls;
+        unsigned long handshakes, stored, repeated, refusals, failures, polls,
+            pieces;
         uint64_t delivered_us; /* when the last batch was answered */
     } seen;
 } fleet;
@@ -134,6 +154,89 @@ static void spool(struct device *d, unsigned readings)
     d->report_due = 2 * readings > REPORT_TRICKLE_EVENTS; /* in, and out */
     seal_segment_free(segment);
     batch_writer_free(w);
+}
+
+/* ---- gathered readings ---- */
+
+/* Its member "sent" has the time of the call. */
+static void add_line(struct device *d, uint64_t time_ms)
+{
+    char time[TEXT_TIME_MAX];
+    struct timespec now;
+
+    if (d->lines++ == 0) {
+        d->tag_of_group = rng_u64() | 1;
+        d->first_ms = time_ms;
+        CHECK(seal_segment_new(&fleet.recipient, 1, PRIM_CHACHA20_POLY1305,
+                               &d->segment, nullptr) == 0);
+    }
+    clock_gettime(CLOCK_REALTIME, &now);
+    buf_printf(&d->group,
+               "{\"time\":\"%s\",\"key\":\"t/now\",\"value\":{\"celsius\":%.1f,"
+               "\"bar\":%.2f,\"sent\":%lld.%06ld}}\n",
+               text_iso8601(time_ms, time), (double)(rng_u64() % 400) / 10,
+               (double)(rng_u64() % 900) / 100, (long long)now.tv_sec,
+               now.tv_nsec / 1000);
+}
+
+/* Makes a batch of the group's lines from the byte @at on. That is the whole
+ * group, or else its last line as a live piece. */
+static void seal_lines(struct device *d, size_t at, bool is_whole,
+                       uint64_t time_ms, struct buf *out)
+{
+    size_t len = d->group.len - at, header_len;
+    const uint8_t *header = seal_segment_header(d->segment, &header_len);
+    uint8_t *sealed = mem_alloc(SEAL_OPENING_MAX + seal_body_size(len));
+    char *stem = mem_printf("%st/", d->prefix);
+    char *name = readings_name_make(stem, d->first_ms, time_ms, d->sequence + 1,
+                                    d->tag_of_group - is_whole);
+    struct batch_object o = {
+        .sequence = d->sequence + 1,
+        .time_ms = time_ms,
+        .flags = BATCH_SEALED,
+        .pair_count = 2,
+        .key = name,
+        .content_type = LIVE_CONTENT_TYPE,
+        .pairs = {{EDGE_READINGS, DECIMAL(is_whole ? d->lines : 1)},
+                  {EDGE_FIRST_LINE, DECIMAL(is_whole ? 0 : d->lines - 1)}},
+        .data = sealed};
+    struct batch_writer *w = batch_writer_new();
+    struct seal_key key;
+
+    CHECK(out->len == 0 && seal_segment_next(d->segment, &key, nullptr) == 0);
+    o.len = seal_head_write(0, key.link, header, header_len, sealed);
+    seal_body(&key, 0, d->group.data + at, len, sealed + o.len);
+    o.len += (size_t)seal_body_size(len);
+    CHECK(batch_add(w, &o, nullptr) == 0);
+    batch_finish(w, o.sequence, clock_real_ms(), out);
+    batch_writer_free(w);
+    free(name);
+    free(stem);
+    free(sealed);
+}
+
+static void close_group(struct device *d, uint64_t time_ms)
+{
+    seal_lines(d, 0, true, time_ms, &d->batch);
+    d->sequence++;
+    d->lines = 0;
+    buf_free(&d->group);
+    seal_segment_free(d->segment);
+}
+
+static void take_reading(struct device *d)
+{
+    size_t at = d->group.len;
+    uint64_t now = clock_real_ms();
+
+    add_line(d, now);
+    seal_lines(d, at, false, now, &d->piece);
+    /* The groups of a real fleet end at all times, and not in one wave. */
+    if (d->lines == MINUTE_LINES ||
+        (!d->has_streamed && rng_u64() % MINUTE_LINES == 0)) {
+        close_group(d, now);
+        d->has_streamed = true;
+    }
 }
 
 /* ---- a device's connection ---- */
@@ -255,12 +358,14 @@ static void begin(struct device *d)
 {
     buf_free(&d->out);
     buf_free(&d->in);
-    if (d->batch.len == 0 && !d->report_due && !d->listens) {
+    if (d->batch.len + d->piece.len == 0 && !d->report_due && !d->listens) {
         d->phase = IDLE;
         fleet.busy--;
         return;
     }
-    if (d->batch.len > 0) {
+    if (d->piece.len > 0) {
+        put_request(&d->out, "live", &d->piece);
+    } else if (d->batch.len > 0) {
         put_request(&d->out, "batch", &d->batch);
     } else if (d->state_due) {
         put_state(d);
@@ -386,6 +491,13 @@ static void take_answer(struct device *d)
         take_as_listener(d, status, end + 4);
         return;
     }
+    if (d->piece.len > 0) {
+        CHECK(status == 200);
+        fleet.seen.pieces++;
+        buf_free(&d->piece);
+        begin(d);
+        return;
+    }
     CHECK(status == (d->batch.len > 0 ? 200 : 204));
     if (status == 200 && !settle(d, end + 4, len)) {
         fleet.seen.refusals++;
@@ -471,6 +583,13 @@ static void sweep(void)
 
     for (size_t i = 0; i < fleet.count; i++) {
         struct device *d = &fleet.devices[i];
+        if (fleet.streams && d->phase == IDLE && d->reading_ms <= now) {
+            d->reading_ms += READING_MS;
+            take_reading(d);
+            fleet.busy++;
+            enter(d, PAUSED, 0);
+            d->due_ms = now;
+        }
         if (d->phase == PAUSED && d->due_ms <= now) {
             begin(d);
             advance(d);
@@ -484,22 +603,24 @@ static void sweep(void)
 static void run(uint64_t for_ms)
 {
     uint64_t begun_us, sweep_ms = 0, until_ms = clock_mono_ms() + for_ms;
+    int step_ms = fleet.streams ? SWEEP_MS / 10 : SWEEP_MS;
 
     memset(&fleet.seen, 0, sizeof fleet.seen);
     begun_us = fleet.seen.delivered_us = clock_mono_us();
-    for (; fleet.busy > 0 || clock_mono_ms() < until_ms;
-         take_events(SWEEP_MS)) {
+    for (; fleet.busy > 0 || clock_mono_ms() < until_ms; take_events(step_ms)) {
+        fleet.streams = fleet.streams && clock_mono_ms() < until_ms;
         if (clock_mono_ms() >= sweep_ms) {
             sweep();
-            sweep_ms = clock_mono_ms() + SWEEP_MS;
+            sweep_ms = clock_mono_ms() + (uint64_t)step_ms;
         }
     }
     printf(
         "{\"seconds\":%.3f,\"handshakes\":%lu,\"stored\":%lu,\"repeated\":%lu,"
-        "\"refusals\":%lu,\"failures\":%lu,\"polls\":%lu}\n",
+        "\"refusals\":%lu,\"failures\":%lu,\"polls\":%lu,\"pieces\":%lu}\n",
         (double)(fleet.seen.delivered_us - begun_us) / 1e6,
         fleet.seen.handshakes, fleet.seen.stored, fleet.seen.repeated,
-        fleet.seen.refusals, fleet.seen.failures, fleet.seen.polls);
+        fleet.seen.refusals, fleet.seen.failures, fleet.seen.polls,
+        fleet.seen.pieces);
 }
 
 static void deliver(void)
@@ -526,8 +647,46 @@ static void await_orders(void)
     run(0);
 }
 
+static void deliver_hour(const char *numbers)
+{
+    char *rest;
+    uint64_t from_ms =
+        clock_real_ms() - 3'600'000 * strtoull(numbers, &rest, 10);
+
+    fleet.busy = strtoull(rest, nullptr, 10);
+    CHECK(fleet.busy <= fleet.count);
+    for (size_t i = 0; i < fleet.busy; i++) {
+        struct device *d = &fleet.devices[i];
+
+        for (unsigned line = 0; line < HOUR_LINES; line++) {
+            add_line(d, from_ms + line * READING_MS);
+        }
+        close_group(d, from_ms + (HOUR_LINES - 1) * READING_MS);
+        enter(d, PAUSED, 0);
+    }
+    run(0);
+}
+
+static void stream(uint64_t for_ms)
+{
+    for (size_t i = 0; i < fleet.count; i++) {
+        fleet.devices[i].reading_ms = clock_mono_ms() + rng_u64() % READING_MS;
+    }
+    fleet.streams = true;
+    run(for_ms);
+    fleet.streams = false;
+}
+
 static void obey(const char *order)
 {
+    if (text_starts(order, "hour ")) {
+        deliver_hour(order + strlen("hour "));
+        return;
+    }
+    if (text_starts(order, "stream ")) {
+        stream(1000 * strtoull(order + strlen("stream "), nullptr, 10));
+        return;
+    }
     if (text_starts(order, "deliver")) {
         deliver();
         return;

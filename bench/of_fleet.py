@@ -44,13 +44,13 @@ class Member(Server):
     own_session = False
 
 
-def enrol_all(server: Server, count: int, path: str, policy: str | None) -> None:
+def enrol_all(server: Server, count: int, path: str, policy: str | None, recipient: str) -> None:
     s3 = server.client()
     for bucket in (BUCKET, "other"):
         s3.create_bucket(Bucket=bucket)
     # A reading that was stored twice would be seen as a second version.
     s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"})
-    edge_device.edge(server, "group", "all", "--bucket", BUCKET, "--recipient", edge_device.AGE)
+    edge_device.edge(server, "group", "all", "--bucket", BUCKET, "--recipient", recipient)
     if policy:
         edge_device.edge(server, "policy", "--group", "all", "--set", policy)
     code = edge_device.edge(server, "enroll", "--group", "all", "--limit", str(count)).split()[-1]
@@ -63,14 +63,14 @@ class Fleet:
     """The simulated devices, which are enrolled and not yet connected."""
 
     def __init__(self, servers: list[Server], count: int, folder: str,
-                 policy: str | None = None, nice: int = 19) -> None:
+                 policy: str | None = None, nice: int = 19, recipient: str = edge_device.AGE) -> None:
         self.servers = servers
         self.ledger = os.path.join(folder, "ledger")
         identities = os.path.join(folder, "identities")
-        enrol_all(servers[0], count, identities, policy)
+        enrol_all(servers[0], count, identities, policy, recipient)
         self.process = subprocess.Popen(
             ["nice", "-n", str(nice), os.path.join(PROGRAMS, "bench_fleet"), identities,
-             edge_device.AGE, self.ledger, *(str(s.port) for s in servers)],
+             recipient, self.ledger, *(str(s.port) for s in servers)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
         self.order("leave")  # which it answers when it has read the identities
 

@@ -21,7 +21,8 @@ constexpr uint64_t DAY = 86'400'000;
 
 static bool has(const struct readings_seen *s, uint64_t stream, uint32_t line)
 {
-    return readings_seen_has(s, stream, (struct readings_range){line, line + 1});
+    return readings_seen_has(s, stream,
+                             (struct readings_range){line, line + 1});
 }
 
 static void a_stream_stays_until_it_is_listed_and_no_piece_can_come(void **)
@@ -95,9 +96,11 @@ static void it_has_exactly_the_lines_that_were_added(void **)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_stream_stays_until_it_is_listed_and_no_piece_can_come),
+        cmocka_unit_test(
+            a_stream_stays_until_it_is_listed_and_no_piece_can_come),
         cmocka_unit_test(it_has_exactly_the_lines_that_were_added),
     };
 
-    return cmocka_run_group_tests_name("readings_seen", tests, nullptr, nullptr);
+    return cmocka_run_group_tests_name("readings_seen", tests, nullptr,
+                                       nullptr);
 }

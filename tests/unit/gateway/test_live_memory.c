@@ -93,8 +93,10 @@ static void it_keeps_only_what_somebody_follows(void **)
     assert_pieces(m, all, 0, "1 3 ");
     assert_pieces(m, (struct live_query){.prefix = "a/"}, 0, "1 ");
     assert_pieces(m, (struct live_query){.prefix = "", .after = 1}, 0, "3 ");
-    assert_pieces(m, (struct live_query){.prefix = "", .wants_own = true}, 0, "3 ");
-    assert_pieces(m, (struct live_query){.prefix = "", .age_max_ms = 9}, 10, "");
+    assert_pieces(m, (struct live_query){.prefix = "", .wants_own = true}, 0,
+                  "3 ");
+    assert_pieces(m, (struct live_query){.prefix = "", .age_max_ms = 9}, 10,
+                  "");
     assert_int_equal(live_memory_take_new(m)->server, 7);
     assert_null(live_memory_take_new(m));
     live_memory_sweep(m, 0, UNTIL);
@@ -163,8 +165,9 @@ static void objects_erasures_and_revocations_clear_pieces(void **)
 
 static void a_place_is_read_as_it_was_written(void **)
 {
-    static const char *const wrong[] = {"",         "1-2-3",     "1-2-3-",
-                                        "1-2-3-4x", "1--2-3-4", "1-2-3-00000000000000000"};
+    static const char *const wrong[] = {"",         "1-2-3",
+                                        "1-2-3-",   "1-2-3-4x",
+                                        "1--2-3-4", "1-2-3-00000000000000000"};
     struct arrival_place p;
     struct buf text = {};
 
@@ -180,8 +183,10 @@ static void a_place_is_read_as_it_was_written(void **)
 
 static void times_count_only_after_the_history_went_back(void **)
 {
-    struct arrival_place since = {.time_ms = 500, .partitions = 1, .positions = {10}};
-    struct arrival_place until = {.time_ms = 900, .partitions = 1, .positions = {20}};
+    struct arrival_place since = {
+        .time_ms = 500, .partitions = 1, .positions = {10}};
+    struct arrival_place until = {
+        .time_ms = 900, .partitions = 1, .positions = {20}};
     struct arrival_window w = arrival_window_of(&since, &until, 0);
 
     assert_true(arrival_window_has(&w, 10, 0));
