@@ -104,7 +104,7 @@ def test_since_filters_and_the_line_protocol(fleet):
     d.flush()
     chosen = fleet.follow("--since", "1h", "--where", "room=hall")
     influx = fleet.follow("--since", "1h", "--format", "influx", "--flatten", name="influx")
-    send(d, 3, key="t/a b,c", room="hall", deep={"on": True}, text='say "x"\n', none=None)
+    send(d, 3, key="t/a%20b,c", room="hall", deep={"on": True}, text='say "x"\n', none=None)
     chosen.await_values(1, 3)
     assert sorted(chosen.values()) == [1, 3]
     eventually(lambda: len(influx.lines()) == 3, 60)
@@ -201,17 +201,18 @@ def test_redaction_and_keep_rules_hold_and_no_server_has_the_plaintext(fleet):
 
 
 def memory_of(pid):
-    """Returns the process's private pages that are in use."""
-    pages = []
-    with open(f"/proc/{pid}/smaps", encoding="utf-8") as f:
-        areas = re.findall(r"^(\w+)-(\w+) rw.p .*?^Rss: +(\d+)", f.read(), re.M | re.S)
-    with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
-        for start, end, resident in areas:
-            size = int(end, 16) - int(start, 16)
-            # A sanitizer's shadow is far larger, and has none of the program's bytes.
-            if int(resident) > 0 and size <= 1 << 30:
-                pages.append(os.pread(memory.fileno(), size, int(start, 16)).replace(bytes(4096), b""))
-    return b"".join(pages)
+    """Returns the writable pages that the process has in use."""
+    page, used = os.sysconf("SC_PAGESIZE"), []
+    with open(f"/proc/{pid}/maps", encoding="utf-8") as f:
+        areas = [(int(start, 16), int(end, 16)) for start, end in re.findall(r"^(\w+)-(\w+) rw.p", f.read(), re.M)]
+    with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory, open(f"/proc/{pid}/pagemap", "rb", buffering=0) as table:
+        for start, end in areas:
+            if end - start > 8 << 30:
+                continue  # This is a sanitizer's shadow, which has none of the program's bytes.
+            flags = os.pread(table.fileno(), (end - start) // page * 8, start // page * 8)[7::8]
+            for run in re.finditer(rb"[\x40-\xff]+", flags):  # They are present or swapped.
+                used.append(os.pread(memory.fileno(), len(run[0]) * page, start + run.start() * page))
+    return b"".join(used)
 
 
 def test_a_device_outside_its_hours_sends_nothing(fleet):
@@ -228,7 +229,7 @@ def test_an_erasure_and_a_revocation_clear_the_memory(fleet):
     d = fleet.device()
     follower = fleet.follow()
     await_followed(d)
-    for n, words in enumerate([["erase", "s3://sensors/nothing", "--yes"], ["edge", "revoke", d.name]]):
+    for n, words in enumerate([["erase", "s3://sensors/other/", "--recursive"], ["edge", "revoke", d.name]]):
         send(d, n)
         follower.await_values(n)
         eventually(lambda: held_bytes(fleet) > 0, 60)

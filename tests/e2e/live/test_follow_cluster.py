@@ -12,7 +12,7 @@ from rig.util import eventually
 
 def test_pieces_cross_the_cluster_and_outlast_a_server(tmp_path):
     with ExitStack() as stack:
-        office, first, second = start_cluster(stack, str(tmp_path), ["--catalogue-partitions", "3"], [{}] * 3)
+        office, first, second = start_cluster(stack, str(tmp_path), ["--partitions", "3"], [{}] * 3)
         fleet = Fleet(stack, office, tmp_path)
         d = fleet.device("--gateway", f"{first.own_endpoint},{second.own_endpoint}", store=first)
         follower = fleet.follow()
