@@ -6,12 +6,12 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/files/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/client_key.h"
 #include "cli/frame/link.h"
 #include "cli/frame/result.h"
 #include "cli/proxy/plain_view.h"
@@ -19,9 +19,7 @@
 #include "client/credentials.h"
 #include "client/s3_client.h"
 #include "gateway/readonly/readonly.h"
-#include "store/identity/credentials.h"
 
-#define SECRET_MIN 16 /* characters; nothing slows down a guesser */
 #define HASTY_STALL_MS 10000
 
 struct options {
@@ -68,32 +66,6 @@ struct secrets {
     struct credentials store, clients;
 };
 
-static int read_client_key(const char *path, struct secrets *s, struct err *err)
-{
-    int rc;
-
-    if (fs_lacks(path)) {
-        credentials_generate(&s->clients);
-        return credentials_write(path, &s->clients, 1, err);
-    }
-    rc = credentials_of_file(path, &s->clients, err);
-    if (rc != 0) {
-        return rc;
-    }
-    if (strcmp(s->clients.secret_key, s->store.secret_key) == 0) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s has the key that is used for the store; the proxy "
-                       "needs one of its own, which no server knows",
-                       path);
-    }
-    if (strlen(s->clients.secret_key) < SECRET_MIN) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s: the secret key must have at least %d characters",
-                       path, SECRET_MIN);
-    }
-    return 0;
-}
-
 static int read_secrets(const struct options *o, struct secrets *s,
                         struct err *err)
 {
@@ -108,8 +80,7 @@ static int read_secrets(const struct options *o, struct secrets *s,
     if (rc != 0) {
         return rc;
     }
-    rc = read_client_key(o->credentials, s, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "--credentials");
+    return client_key_read(o->credentials, &s->store, &s->clients, err);
 }
 
 /* A browser sends an origin as SCHEME://HOST[:PORT], and nothing else matches.
