@@ -3,6 +3,7 @@
 import { endSession, loadPermissions, may, signOut, whenOver, who } from "./api.js";
 import { button, div, h, icon, para, tray } from "./dom.js";
 import { finishSignIn, reasonOf, showSignIn } from "./signin.js";
+import { themeButton } from "./theme.js";
 import { trouble } from "./trouble.js";
 import * as audit from "./audit.js";
 import * as bucket from "./bucket.js";
@@ -65,22 +66,6 @@ const belongs = { bucket: "buckets", calendar: "buckets", deleted: "buckets",
 const main = h("main", { id: "main", tabindex: "-1" });
 let life = new AbortController(); // of the page that is shown
 
-// ---- light and dark ----
-
-const THEME = "godwit-theme";
-
-function useTheme(theme) {
-  document.documentElement.dataset.theme = theme ?? "";
-  if (theme) localStorage.setItem(THEME, theme);
-}
-
-function turnTheme() {
-  const dark = matchMedia("(prefers-color-scheme: dark)").matches;
-  const shown = document.documentElement.dataset.theme ||
-    (dark ? "dark" : "light");
-  useTheme(shown === "dark" ? "light" : "dark");
-}
-
 // ---- signing in ----
 
 /** @param {string} [why] */
@@ -135,9 +120,7 @@ async function frame() {
       nav,
       div("me",
         h("span", { class: "name", title: "Signed in" }, who().name),
-        h("button", { type: "button", class: "quiet", onclick: turnTheme,
-          "aria-label": "Switch theme", title: "Switch theme" },
-        icon("theme")),
+        themeButton(),
         h("button", { type: "button", class: "quiet", "aria-label": "Sign out",
           title: "Sign out", onclick: leave }, icon("out")))),
     main, tray);
@@ -213,6 +196,5 @@ whenOver((why = "Your session has expired or was ended.") => {
   signInPage(`${why} Sign in again to continue here.`);
 });
 
-useTheme(localStorage.getItem(THEME));
 finishSignIn().then(() => (who() ? frame() : signInPage()),
   (error) => (who() ? frame() : signInPage(reasonOf(error))));
