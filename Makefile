@@ -233,14 +233,14 @@ $(B)/commit: FORCE
 	@commit=$$(packaging/commit.sh) && \
 	    { [ "$$commit" = "$$(cat $@ 2>/dev/null)" ] || echo "$$commit" > $@; }
 
-# The console: console/*, packed, stands in the program by gateway/admin/console.c.
+# The console: console/*, packed, stands in the program by gateway/http/console_file.c.
 # The folder is a prerequisite, so that a file that was removed leaves the pack.
-CONSOLE := $(sort $(wildcard $(addprefix console/*.,html css svg js)))
-$(B)/gateway/admin/console.o: $(B)/console.pack
+CONSOLE := $(sort $(wildcard $(foreach d,console console/live,$(addprefix $(d)/*.,html css svg js))))
+$(B)/gateway/http/console_file.o: $(B)/console.pack
 # ccache in depend mode does not see the pack, and would give an older console.
-$(B)/gateway/admin/console.o: export CCACHE_DISABLE := 1
-$(B)/console.pack: console $(CONSOLE:%=$(B)/%.gz)
-	$(Q)for f in $(notdir $(CONSOLE)); do gz=$(B)/console/$$f.gz; \
+$(B)/gateway/http/console_file.o: export CCACHE_DISABLE := 1
+$(B)/console.pack: console console/live $(CONSOLE:%=$(B)/%.gz)
+	$(Q)for f in $(CONSOLE:console/%=%); do gz=$(B)/console/$$f.gz; \
 	    echo $$f $$(wc -c < $$gz) && cat $$gz || exit; done > $@.new && mv $@.new $@
 $(B)/console/%.gz: console/%
 	@mkdir -p $(@D)

@@ -24,7 +24,7 @@ from collections.abc import Callable, Iterable
 # These rooms do nothing for a test that never asks for their feature. A room that is missing here
 # reaches all tests, and a test fails if a room here no longer exists.
 SUBJECTS = {
-    "console/": r"console",
+    "console/": r"console|--serve|\.serve\(",
     "edge-agent/": r"godwit.edge|rig\.edge|agent",
     "gateway/edge/": r"\bedge|agent|device",
     "cli/devices/": r"\bedge|agent|device",

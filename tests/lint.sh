@@ -51,7 +51,7 @@ tests/rig_options.py || exit 1
     scripts | xargs shellcheck -f gcc
     tsc --allowJs --checkJs --noEmit --strict --noUnusedLocals \
         --noUnusedParameters --noImplicitReturns --target es2022 \
-        --module es2022 --lib es2022,dom,dom.iterable console/*.js |
+        --module es2022 --lib es2022,dom,dom.iterable console/*.js console/live/*.js |
         sed -n 's/^\([^ (]*\)(\([0-9]*\),[0-9]*): /\1:\2: /p'
 } 2>&1 | awk -F: -v list=tests/lint-later.txt '
     BEGIN { while ((getline file < list) > 0) later[file] = 1 }

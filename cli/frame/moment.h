@@ -4,7 +4,7 @@
  *     2026-11-23T14:05:07.250Z  also with UTC, GMT, +01:00, +0100 or +01
  *     10m ago, 1h30m ago, 2 hours ago
  *
- * Threads: the main thread, because it uses the local time zone.
+ * Threads: any, while none changes the local time zone.
  */
 #ifndef GODWIT_CLI_MOMENT_H
 #define GODWIT_CLI_MOMENT_H

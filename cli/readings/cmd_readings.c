@@ -17,6 +17,7 @@
 #include "cli/readings/readings_latest.h"
 #include "cli/readings/readings_rows.h"
 #include "cli/readings/readings_run.h"
+#include "cli/readings/readings_serve.h"
 #include "client/s3_client.h"
 
 #define EVERY_MIN_MS 1000
@@ -36,6 +37,7 @@ struct options {
     uint64_t every_ms;
     bool follow, latest;
     char *place;
+    struct readings_address serve;
     bool skip_unreadable;
     bool quiet;
 };
@@ -89,12 +91,28 @@ static const struct config_row table[] = {
              "~/.local/state/godwit/follow."),
     CLI_FLAG("latest", latest,
              "Print the newest reading of each device and key, with its age."),
+    CLI_TEXT(
+        "serve", serve.listen, "[ADDR:]PORT",
+        "Keep running, and serve a page with the latest values and charts, "
+        "metrics for Prometheus, and a query for Grafana. The default ADDR "
+        "is 127.0.0.1. Any but the loopback needs --credentials and "
+        "--tls-cert."),
+    CLI_TEXT("credentials", serve.credentials, "FILE",
+             "Let --serve ask for the access key and secret key in FILE, as "
+             "user name and password. If FILE is missing, it is created with a "
+             "new key."),
+    CLI_TEXT("tls-cert", serve.tls_cert, "FILE",
+             "Let --serve use HTTPS with this certificate chain (PEM). It is "
+             "reloaded when it changes."),
+    CLI_TEXT("tls-key", serve.tls_key, "FILE",
+             "The private key of --tls-cert (PEM)."),
     CLI_FLAG("skip-unreadable", skip_unreadable,
              "Omit and count objects that cannot be opened, instead of failing "
              "their hour, and succeed although readings were left out."),
     CLI_FLAG("quiet", quiet, "Show no progress and no summary."),
     CLI_ROW_JSON_AS(struct options,
                     "With --output, print one line of JSON after each update. "
+                    "With --serve, print the address as JSON. "
                     "Otherwise the same as --format jsonl."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -113,6 +131,29 @@ static enum readings_format format_of(const struct options *o)
         return READINGS_CSV;
     }
     return is_format(o, "influx") ? READINGS_INFLUX : READINGS_JSONL;
+}
+
+static const char *serve_objection(const struct options *o)
+{
+    const struct readings_address *a = &o->serve;
+
+    if ((a->tls_cert == nullptr) != (a->tls_key == nullptr)) {
+        return "--tls-cert and --tls-key must be given together";
+    }
+    if (a->listen == nullptr) {
+        return a->credentials != nullptr || a->tls_cert != nullptr
+                   ? "--credentials and --tls-cert need --serve"
+                   : nullptr;
+    }
+    if (o->follow || o->latest || o->output != nullptr ||
+        o->format != nullptr) {
+        return "--serve excludes --follow, --latest, --output and --format";
+    }
+    if (o->since != nullptr || o->until != nullptr) {
+        return "--serve excludes --since and --until: each chart has its own "
+               "period";
+    }
+    return nullptr;
 }
 
 /* Returns why the options for live readings cannot be used, or nullptr. */
@@ -151,6 +192,9 @@ static const char *objection(const struct options *o)
     if (o->format != NULL &&
         !names_have(STRINGS("jsonl", "csv", "parquet", "influx"), o->format)) {
         return "--format: expected jsonl, csv, parquet or influx";
+    }
+    if (serve_objection(o) != nullptr) {
+        return serve_objection(o);
     }
     if (live_objection(o) != nullptr) {
         return live_objection(o);
@@ -360,6 +404,9 @@ static int follow(const struct options *o, const struct readings_job *job,
 static int run(const struct options *o, struct readings_job *job,
                struct err *err)
 {
+    if (o->serve.listen != nullptr) {
+        return readings_serve(job, &o->common, &o->serve, err);
+    }
     if (o->follow) {
         return follow(o, job, err);
     }
@@ -439,9 +486,8 @@ const struct cli_command cli_readings = {
     "With --output, keep a folder of hourly Parquet files instead, for DuckDB, "
     "pandas and the like. A repeated run fetches only the hours that have "
     "changed. The output is not encrypted.\n\n"
-    "With --follow or --latest, it also gets the readings that devices have "
-    "not "
-    "delivered yet, which are sealed in the same way.",
+    "With --follow, --latest or --serve, it also gets the readings that "
+    "devices have not delivered yet, which are sealed in the same way.",
     table,
     CLI_ACT(act, struct options, 1, 1),
 };

@@ -167,6 +167,7 @@ static int look_for_erasures(struct run *run, struct err *err)
     }
     rc = ask_present(run, &present, err);
     if (rc == 0 && (!run->is_renewed || present.erasures != run->erasures)) {
+        readings_seen_free(&run->place.seen);
         rc = f->renew(f->arg, run->client, err);
         run->is_renewed = rc == 0;
         run->erasures = present.erasures;

@@ -36,7 +36,8 @@ struct readings_feed {
     int (*flush)(void *arg, bool is_durable, struct err *err);
     /* Is called once the feed has a place, and again within seconds whenever
      * an erasure in the bucket has begun or got on. If it returns
-     * ERR_UNAVAILABLE, it is called again later. */
+     * ERR_UNAVAILABLE, it is called again later. Afterwards, the readings of
+     * earlier pieces come once more with their object. */
     int (*renew)(void *arg, struct s3_client *c, struct err *err);
     /* Gets why the store cannot be followed for now, and nullptr afterwards. */
     void (*trouble)(void *arg, const char *why);

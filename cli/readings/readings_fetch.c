@@ -184,6 +184,7 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
 {
     const struct reading_origin origin = {
         .name = s->object->name,
+        .key = s->object->key,
         .device = s->device,
         .is_log = s->is_log,
         .first_line = s->first_line,

@@ -25,7 +25,16 @@ struct picking {
     const struct readings_job *job;
     reading_sink_f sink;
     void *arg;
-    bool has_given; /* a row of the present line */
+    bool shows_repeats; /* as readings_latest_stored does */
+    bool has_given;     /* a row of the present line */
+};
+
+struct line {
+    char *key; /* first, for text_order */
+    const char *text;
+    size_t len;
+    uint32_t number;
+    bool has_repeat; /* An earlier line of its key has been passed on. */
 };
 
 static int give(void *arg, const struct reading *r, struct err *err)
@@ -56,11 +65,6 @@ static void put_key(const struct readings_lines *lines, const char *line,
     buf_append(out, start, (size_t)(p - start));
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(a, b);
-}
-
 static uint32_t count_breaks(const struct readings_lines *lines)
 {
     uint32_t count = 0;
@@ -74,6 +78,46 @@ static uint32_t count_breaks(const struct readings_lines *lines)
         at = (size_t)(found - lines->text);
     }
     return count;
+}
+
+static void line_free(void *item)
+{
+    struct line *l = item;
+
+    free(l->key);
+    free(l);
+}
+
+static int give_line(struct picking *p, const struct readings_lines *lines,
+                     const struct line *l, struct err *err)
+{
+    p->has_given = false;
+    return readings_lines_give(p->job, lines, l->number, l->text, l->len, give,
+                               p, err);
+}
+
+/* *@given has the newest line of each key that has been passed on. */
+static int pick_line(struct picking *p, const struct readings_lines *lines,
+                     struct line l, void **given, struct err *err)
+{
+    struct line **newest = tfind(&l, given, text_order);
+    int rc;
+
+    if (newest != nullptr && (!p->shows_repeats || (*newest)->has_repeat)) {
+        return 0;
+    }
+    rc = give_line(p, lines, &l, err);
+    if (rc != 0 || !p->has_given || p->job->shape.senml) {
+        return rc;
+    }
+    if (newest != nullptr) {
+        (*newest)->has_repeat = true;
+        return give_line(p, lines, *newest, err);
+    }
+    l.key = mem_strdup(l.key);
+    newest = tsearch(mem_dup(&l, sizeof l), given, text_order);
+    CHECK(newest != nullptr);
+    return 0;
 }
 
 /* Goes backwards. The records of SenML packs may differ from pack to pack, so
@@ -94,19 +138,14 @@ static int pick(void *arg, const struct readings_lines *lines, struct err *err)
         end = at > 0 ? at - 1 : 0;
         buf_clear(&key);
         put_key(lines, lines->text + at, len, &key);
-        if (len == 0 || tfind(key.data, &given, by_text) != nullptr) {
-            continue;
-        }
-        p->has_given = false;
-        rc = readings_lines_give(p->job, lines, number, lines->text + at, len,
-                                 give, p, err);
-        if (p->has_given && !p->job->shape.senml) {
-            void *node = tsearch(mem_strdup((char *)key.data), &given, by_text);
+        if (len > 0) {
+            const struct line l = {(char *)key.data, lines->text + at, len,
+                                   number, false};
 
-            CHECK(node != nullptr);
+            rc = pick_line(p, lines, l, &given, err);
         }
     }
-    tdestroy(given, free);
+    tdestroy(given, line_free);
     buf_free(&key);
     return rc;
 }
@@ -131,7 +170,8 @@ static int read_stored(struct readings_live *live, struct err *err)
 int readings_latest_stored(const struct readings_job *job, struct s3_client *c,
                            reading_sink_f sink, void *arg, struct err *err)
 {
-    struct picking p = {.job = job, .sink = sink, .arg = arg};
+    struct picking p = {
+        .job = job, .sink = sink, .arg = arg, .shows_repeats = true};
     struct readings_live *live = readings_live_new(
         job, c, &(struct readings_taker){.take = pick, .arg = &p});
     int rc = read_stored(live, err);

@@ -10,7 +10,9 @@
 #include "cli/readings/readings_run.h"
 
 /* Passes the newest reading of each key in each of those objects to @sink, in
- * no order. Errors are those of readings_live.h, or of @sink. */
+ * no order. If the key has an earlier one there, that and the newest follow
+ * together, which shows how often it recurs. Errors are those of
+ * readings_live.h, or of @sink. */
 [[nodiscard]] int readings_latest_stored(const struct readings_job *job,
                                          struct s3_client *c,
                                          reading_sink_f sink, void *arg,

@@ -219,7 +219,8 @@ static int open_piece(struct readings_live *l, const struct live_piece *p,
 static int take_piece(struct readings_live *l, const struct live_piece *p,
                       struct err *err)
 {
-    struct reading_origin origin = {.device = p->device,
+    struct reading_origin origin = {.key = p->key,
+                                    .device = p->device,
                                     .is_log = p->kind == LIVE_LOGGED,
                                     .first_line = p->first_line,
                                     .received_ms = p->received_ms};

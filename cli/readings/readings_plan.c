@@ -346,6 +346,7 @@ static int list(struct s3_client *c, const struct readings_source *s,
     char *token = NULL, *after = NULL, span[48], *period = span;
     struct readings_span taken = s->period;
     bool with_metadata = wants_clues(s);
+    size_t max = s->objects_max > 0 ? s->objects_max : READINGS_OBJECTS_MAX;
     int rc;
 
     /* The store knows when a device took what a restore has undone. */
@@ -378,11 +379,11 @@ static int list(struct s3_client *c, const struct readings_source *s,
         for (size_t i = 0; i < page.object_count; i++) {
             take(found, &page.objects[i]);
         }
-        if (found->plan.count > READINGS_OBJECTS_MAX) {
+        if (found->plan.count > max) {
             rc = err_set(err, ERR_LIMIT,
-                         "more than %d objects are selected: choose a shorter "
+                         "more than %zu objects are selected: choose a shorter "
                          "period or a longer prefix",
-                         READINGS_OBJECTS_MAX);
+                         max);
         } else if (page.next != NULL) {
             after = found->skip_to;
             found->skip_to = nullptr;

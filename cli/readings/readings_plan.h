@@ -30,6 +30,7 @@ struct readings_source {
     bool has_own_times; /* The rows get their times from their content. */
     /* An object of an hour outside the period joins the nearest hour inside. */
     bool is_for_folder;
+    size_t objects_max; /* 0 stands for READINGS_OBJECTS_MAX */
 };
 
 enum readings_kind {
@@ -90,7 +91,7 @@ struct readings_plan {
     char undone[64]; /* as in struct s3_page */
 };
 
-/* Returns ERR_LIMIT for more than READINGS_OBJECTS_MAX objects. */
+/* Returns ERR_LIMIT for more than the source's objects_max. */
 int readings_plan_make(struct s3_client *c, const struct readings_source *s,
                        struct readings_plan *out, struct err *err);
 void readings_plan_free(struct readings_plan *p);

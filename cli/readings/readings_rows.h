@@ -21,6 +21,7 @@ struct json_node;
 /* What is known of an object beside its lines. Its strings may be any bytes. */
 struct reading_origin {
     const char *name;    /* the plain key */
+    const char *key;     /* as the store knows it */
     const char *device;  /* NULL if the store has not recorded it */
     bool is_log;         /* it is known not to come from a gather rule */
     uint32_t first_line; /* as in struct live_piece */

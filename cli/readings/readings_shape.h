@@ -1,7 +1,7 @@
 /* readings_shape.h: turns a nested reading into flat rows with their own time.
  *
  * Source: RFC 8428 (SenML), section 4.
- * Threads: the main thread, because it uses the local time zone.
+ * Threads: any.
  */
 #ifndef GODWIT_CLI_READINGS_SHAPE_H
 #define GODWIT_CLI_READINGS_SHAPE_H

@@ -1,106 +1,29 @@
-/* GET /-/console: the web console. The Makefile packs the files of console/
- * into one, and the assembler embeds that in the program. The files
- * hold no secret, so they need no signature; the requests that the console
- * makes for a user are signed.
+/* GET /-/console: the web console. Its files hold no secret, so they need no
+ * signature; the requests that the console makes for a user are signed.
  */
-#include <stdint.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
-#include "crypto/digest.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/admin/console_signin.h"
 #include "gateway/admin/console_user.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/console_file.h"
 #include "gateway/http/request.h"
 
-#define ETAG_BYTES 8
-
-/* For each file, a line "NAME SIZE" and then its SIZE bytes of gzip. */
-__asm__(
-    ".pushsection .rodata\npack:\n.incbin \"console.pack\"\n"
-    ".byte 0\n.popsection");
-extern const char pack[];
-
-struct file {
-    const char *type;
-    const void *data;
-    size_t len;
-};
-
-/* The page loads nothing from other hosts, runs no inline script, cannot be
- * framed, and cannot turn text into HTML. Its only frames are PDF previews. */
-static const char security_policy[] =
-    "default-src 'none'; script-src 'self'; style-src 'self'; "
-    "img-src 'self' blob:; media-src 'self'; frame-src blob:; "
-    "connect-src 'self'; "
-    "frame-ancestors 'none'; base-uri 'none'; form-action 'none'; "
-    "require-trusted-types-for 'script'; trusted-types godwit-xml";
-
-/* The Makefile packs only these four kinds of file. */
-static const char *type_of(const char *name)
-{
-    const char *ending = strrchr(name, '.');
-
-    return strcmp(ending, ".js") == 0    ? "text/javascript; charset=utf-8"
-           : strcmp(ending, ".css") == 0 ? "text/css; charset=utf-8"
-           : strcmp(ending, ".svg") == 0 ? "image/svg+xml"
-                                         : "text/html; charset=utf-8";
-}
-
-static bool find_file(const char *path, struct file *out)
-{
-    const char *name = path + strlen(CONSOLE_PATH);
-
-    name += *name == '/';
-    if (*name == '\0') {
-        name = "index.html";
-    }
-    for (const char *line = pack; *line != '\0';) {
-        size_t name_len = strcspn(line, " ");
-        char *end;
-        size_t len = strtoul(line + name_len, &end, 10);
-        if (strlen(name) == name_len && memcmp(line, name, name_len) == 0) {
-            *out = (struct file){type_of(name), end + 1, len};
-            return true;
-        }
-        line = end + 1 + len;
-    }
-    return false;
-}
-
+/* The subfolder has the page of `godwit readings --serve`. */
 static void serve_file(struct request *r)
 {
-    const char *known = request_header(r, "if-none-match");
-    char etag[2 * ETAG_BYTES + 3] = "\"";
-    uint8_t sum[DIGEST_MAX];
-    struct file f;
+    const char *name = r->path + strlen(CONSOLE_PATH);
 
-    if (!find_file(r->path, &f)) {
-        reply_error(r, S3_NotFound, NULL);
-        request_done(r);
-        return;
-    }
-    digest_of(DIGEST_SHA256, f.data, f.len, sum);
-    text_hex(sum, ETAG_BYTES, etag + 1);
-    strcat(etag, "\"");
-    if (known != NULL && strcmp(known, etag) == 0) {
-        reply(r, 304);
-        reply_length(r, f.len);
+    name += *name == '/';
+    if (strchr(name, '/') == nullptr &&
+        console_file_reply(r, *name != '\0' ? name : "index.html")) {
+        reply_header(r, "x-godwit-region", "%s", r->store->region);
+        reply_header(r, "Cache-Control", "no-cache");
+        console_file_protect(r);
     } else {
-        reply_typed(r, 200, f.type);
-        reply_header(r, "Content-Encoding", "gzip");
-        buf_append(&r->reply_body, f.data, f.len);
+        reply_error(r, S3_NotFound, NULL);
     }
-    reply_header(r, "x-godwit-region", "%s", r->store->region);
-    reply_header(r, "ETag", "%s", etag);
-    reply_header(r, "Cache-Control", "no-cache");
-    reply_header(r, "Content-Security-Policy", "%s", security_policy);
-    reply_header(r, "X-Content-Type-Options", "nosniff");
-    reply_header(r, "Referrer-Policy", "no-referrer");
-    reply_header(r, "Cross-Origin-Opener-Policy", "same-origin");
-    reply_header(r, "Cross-Origin-Resource-Policy", "same-origin");
     request_done(r);
 }
 

@@ -15,6 +15,7 @@
 #include "gateway/access/s3_auth.h"
 #include "gateway/http/request.h"
 #include "gateway/readonly/readonly_s3.h"
+#include "gateway/readonly/readonly_site.h"
 #include "gateway/serve/http_internal.h"
 #include "gateway/serve/http_message.h"
 #include "gateway/serve/http_socket.h"
@@ -114,14 +115,15 @@ static void *on_uri(void *arg, const char *uri, struct MHD_Connection *c)
     return NULL;
 }
 
-static enum MHD_Result send_reply(struct request *r)
+static enum MHD_Result send_reply(const struct readonly *e, struct request *r)
 {
     struct MHD_Response *response = http_message_response(r);
     enum MHD_Result result;
 
     reply_header_text(r, "x-amz-request-id", r->id);
     /* A browser would keep the plaintext on its disk. */
-    if (request_param(r, "response-cache-control") == NULL) {
+    if (e->options.site != nullptr ||
+        request_param(r, "response-cache-control") == NULL) {
         reply_header_text(r, "Cache-Control", "no-store");
     }
     for (size_t at = 0; at < r->reply_headers.len;) {
@@ -146,6 +148,13 @@ static void make_reply(struct readonly *e, struct request *r)
                                 .expose = {1, any}};
     const struct s3_cors rules = {1, &rule};
 
+    if (o->site != nullptr) {
+        if (readonly_site_admit(r, o->access_key, o->secret_key)) {
+            atomic_store(&client_of(r->connection)->has_signed, true);
+            readonly_site_answer(r, o->site);
+        }
+        return;
+    }
     if (o->origins.count > 0 && strcmp(r->method, "OPTIONS") == 0) {
         s3_cors_preflight_by(r, &rules);
         return;
@@ -170,7 +179,7 @@ static enum MHD_Result answer(struct readonly *e, struct MHD_Connection *c,
         make_reply(e, r);
     }
     CHECK(r->status != 0);
-    result = send_reply(r);
+    result = send_reply(e, r);
     http_message_free(r);
     return result;
 }
@@ -225,12 +234,15 @@ static int open_socket(struct readonly *e, int *fd, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    if (e->tls == NULL &&
+    if ((e->tls == NULL || e->options.secret_key == nullptr) &&
         !http_socket_is_loopback((struct sockaddr *)&address)) {
+        bool is_site = e->options.site != nullptr;
+
         return err_set(err, ERR_BAD_INPUT,
-                       "--listen: %s is not a loopback address, so it needs "
-                       "--tls-cert and --tls-key",
-                       listen);
+                       "%s: %s is not a loopback address, so it needs "
+                       "%s--tls-cert and --tls-key",
+                       is_site ? "--serve" : "--listen", listen,
+                       is_site ? "--credentials, " : "");
     }
     if (http_socket_listen(&address, len, dual_stack_is(listen),
                            HTTP_PORT_ALONE, fd) != 0) {
@@ -282,7 +294,8 @@ int readonly_start(const struct readonly_options *o, struct readonly **out,
     int rc = 0;
 
     CHECK((o->tls_cert == NULL) == (o->tls_key == NULL));
-    CHECK(o->secret_key[0] != '\0');
+    CHECK(o->secret_key != nullptr ? o->secret_key[0] != '\0'
+                                   : o->site != nullptr);
     e->magic = READONLY_MAGIC;
     e->options = *o;
     list_init(&e->admitted);

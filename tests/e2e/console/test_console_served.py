@@ -29,7 +29,7 @@ def store():
 # ---- the files ----
 
 def test_every_file_is_served_packed(store):
-    for name in os.listdir(FILES):
+    for name in set(os.listdir(FILES)) - {"live"}:
         reply = get(store, f"/-/console/{name}")
         assert reply.status == 200, name
         assert reply.headers["Content-Encoding"] == "gzip"
@@ -39,7 +39,7 @@ def test_every_file_is_served_packed(store):
         again = get(store, f"/-/console/{name}",
                     **{"If-None-Match": reply.headers["ETag"]})
         assert again.status == 304
-    for path in "/-/console/../control", "/-/console/x", "/-/consoles":
+    for path in "/-/console/../control", "/-/console/x", "/-/console/live/main.js", "/-/consoles":
         assert get(store, path).status == 404
 
 
