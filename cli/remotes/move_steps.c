@@ -334,11 +334,28 @@ static void compare_until_switched(const struct run *r, const char *bucket)
     }
 }
 
+/* If the old store has withdrawn public access, a pass withdraws it here too.
+ */
+static int check_public_after_pass(const struct run *r, const char *bucket,
+                                   struct err *err)
+{
+    [[gnu::cleanup(answer_free)]] struct answer moves = {};
+    const struct json_node *move = nullptr;
+    struct run pass = *r;
+
+    pass.action = "catch-up";
+    int rc = begin_last_pass(&pass, bucket, err);
+    if (rc == 0) {
+        rc = await(&pass, bucket, &moves, &move, err);
+    }
+    return rc == 0 ? check_public(r, bucket, err) : rc;
+}
+
 static int begin_switch(struct run *r, const char *bucket, struct err *err)
 {
-    int rc = find_move(&r->before, bucket) != nullptr
-                 ? check_public(r, bucket, err)
-                 : no_move(err);
+    int rc = check_public(r, bucket, err) == 0
+                 ? 0
+                 : check_public_after_pass(r, bucket, err);
 
     return rc == 0 ? begin_last_pass(r, bucket, err) : rc;
 }
