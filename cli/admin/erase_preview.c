@@ -96,9 +96,9 @@ static void print_found(const struct json_node *json)
                     "objects' versions from the old store\n");
 }
 
-/* A key that has no version is a mistake, unless a device may keep it. So is a
- * header's name for a field. Of prefixes, devices and persons somebody may want
- * a receipt that there was nothing. */
+/* A key that has no version is a mistake, unless a device or a link's remote
+ * may keep it. So is a header's name for a field. Of prefixes, devices and
+ * persons somebody may want a receipt that there was nothing. */
 static int judge_empty(const struct erase_selection *s,
                        const struct json_node *found, struct err *err)
 {
@@ -112,6 +112,12 @@ static int judge_empty(const struct erase_selection *s,
         warnings_print(
             "no stored object matches, so only recordings that "
             "devices keep can be erased");
+        return 0;
+    }
+    if (answer_bool(found, "only_replicas?")) {
+        warnings_print(
+            "no stored object matches, so only replicas can be erased; ask for "
+            "the receipt to start that");
         return 0;
     }
     if (!s->is_prefix && s->key[0] != '\0') {

@@ -20,6 +20,7 @@
 #include "store/erase/erase_walk.h"
 #include "store/jobs/key_slice.h"
 #include "store/jobs/policy_walk.h"
+#include "store/remotes/links/link_remote.h"
 #include "store/remotes/moves/move.h"
 #include "store/store.h"
 
@@ -154,7 +155,7 @@ int erase_dry_run(struct request *r, const struct meta_erase *asked,
                       .bucket = asked->bucket,
                       .field = asked->field,
                       .value = asked->value};
-    struct meta_bucket bucket = {.owner = NULL};
+    [[gnu::cleanup(meta_bucket_free)]] struct meta_bucket bucket = {};
     struct json_writer *w = r->json;
     struct move_state move;
     struct key_slice slice = admin_read_slice(r);
@@ -174,7 +175,6 @@ int erase_dry_run(struct request *r, const struct meta_erase *asked,
         t.folder_len = strlen(asked->key);
     }
     t.policy = policy_of_bucket(&bucket);
-    meta_bucket_free(&bucket);
     t.clock_ms = meta_clock_ms(r->store->meta);
     rc = erase_walk(&(struct erase_walk){.store = r->store,
                                          .erase = asked,
@@ -193,6 +193,11 @@ int erase_dry_run(struct request *r, const struct meta_erase *asked,
     json_write_u64(w, "bytes", t.bytes);
     json_write_u64(w, "held", t.held);
     json_write_u64(w, "retained", t.retained);
+    if (rc == 0 && asked->selector == META_ERASE_KEY &&
+        t.versions + t.held + t.retained == 0 &&
+        remote_may_have_key(r->store, &bucket, asked->key)) {
+        json_write_bool(w, "only_replicas", true);
+    }
     if (rc == 0 && move_get(r->store, asked->bucket, &move, err) == 0) {
         json_write_u64(w, "moves", 1);
     }

@@ -1,11 +1,15 @@
 #include "store/remotes/links/link_remote.h"
 
+#include <string.h>
+
 #include "base/err.h"
 #include "base/text.h"
 #include "client/s3_abilities.h"
 #include "client/s3_client.h"
+#include "meta/meta.h"
 #include "meta/tables/objects/version_name.h"
 #include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
 #include "store/keys/remote.h"
 
 #define TRY_MS 5000 /* that somebody waits for an answer */
@@ -171,4 +175,28 @@ int remote_prepare_bucket(struct store *store, const struct meta_remote *r,
     }
     s3_client_free(client);
     return rc;
+}
+
+bool remote_may_have_key(struct store *store, const struct meta_bucket *bucket,
+                         const char *key)
+{
+    [[gnu::cleanup(s3_replication_free)]] struct s3_replication rules = {};
+    [[gnu::cleanup(s3_versions_free)]] struct s3_versions page = {};
+    const struct meta_config *c = &bucket->config[META_CONFIG_REPLICATION];
+    const struct s3_list_versions l = {rules.bucket, .prefix = key};
+    struct s3_client *client = nullptr;
+    struct err silence = {};
+    bool may;
+
+    if (!s3_replication_read(c->value, c->len, &rules) ||
+        !s3_replication_removes(&rules, key, true)) {
+        return false;
+    }
+    may = remote_connect(store, rules.remote, TRY_MS, &client, &silence) != 0 ||
+          s3_client_list_versions(client, &l, &page, &silence) != 0;
+    for (size_t i = 0; i < page.count && !may; i++) {
+        may = strcmp(page.items[i].key, key) == 0;
+    }
+    s3_client_free(client);
+    return may;
 }

@@ -12,6 +12,7 @@
 #include "client/s3_trial.h"
 
 struct err;
+struct meta_bucket;
 struct meta_remote;
 struct s3_client;
 struct store;
@@ -53,5 +54,10 @@ int remote_try_bucket(struct store *store, const struct meta_remote *r,
 int remote_prepare_bucket(struct store *store, const struct meta_remote *r,
                           const char *bucket, bool locked, bool *created,
                           struct err *err);
+
+/* Returns true if @bucket has a link, and its destination may have a version of
+ * @key. Only a listing can show that it has none. */
+bool remote_may_have_key(struct store *store, const struct meta_bucket *bucket,
+                         const char *key);
 
 #endif
