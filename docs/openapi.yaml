@@ -1102,7 +1102,7 @@ paths:
                 access_key: {type: string}
                 secret: {type: string}
                 users: {type: string, description: "Who may replicate to it (docs/reference/ACCESS.md), separated by commas, or *"}
-                accept: {type: [string, "null"], description: "What may be lost in a store other than Godwit or MinIO: ids,times"}
+                accept: {type: [string, "null"], description: "What replicas may lose: ids,times in a store other than Godwit or MinIO, and locks in a bucket without Object Lock"}
                 assume: {type: string, description: "What to assume where it cannot be tested: literal-keys, or nothing"}
                 ca: {type: string, description: "The only CA certificates to trust for it, as PEM of up to 32 KiB. If it is empty, the system's are trusted"}
       responses:
@@ -1189,7 +1189,7 @@ paths:
       tags: [buckets]
       summary: Linked buckets, and what they still owe
       parameters:
-        - {name: review, in: query, description: "Only this bucket, with a notice if its destination lacks Object Lock", schema: {type: string}}
+        - {name: review, in: query, description: "Only this bucket", schema: {type: string}}
       responses:
         "200":
           description: "docs/operate/LINKS.md"
@@ -1836,6 +1836,7 @@ paths:
                       folder_remains: {type: boolean, description: "As in an erasure"}
                       encoded_versions: {type: integer, description: "As in left"}
                       moves: {type: integer, description: "1 while the bucket is moved in, so that more may be covered"}
+                      only_replicas: {type: boolean, description: "The key has no version here, but the remote of the bucket's link may have one"}
                       keeping_devices: {type: integer, description: "Devices whose kept recordings it would reach, if any"}
                       slice_next: {type: string}
                       names: {type: array, items: {type: object, required: [key, bytes, modified_ms, delete_marker, postponed]}}
@@ -3038,6 +3039,7 @@ components:
         ca: {$ref: "#/components/schemas/RemoteCa"}
         store: {type: string, enum: ["", Godwit, MinIO, S3], description: "The protocol that it speaks; empty until that is recorded"}
         assume: {type: string}
+        accept: {type: string, enum: ["", locks], description: "What its replicas may lose besides ids and times"}
     RemoteStored:
       type: object
       properties:
@@ -3069,6 +3071,7 @@ components:
         trouble: {type: string, description: "Why one of those failed"}
         forbidden: {type: string, description: "The right that its author lacks, so that it sends nothing; or empty"}
         both: {type: boolean, description: "It goes both ways, and ends on both sides"}
+        expiry: {type: boolean, description: "It deletes the replicas of what the bucket's policy expires"}
         rate: {type: integer, description: "Bytes a second; 0: no limit"}
         paused: {type: boolean, description: "It is outside its hours"}
         disabled: {type: boolean, description: "All its rules are disabled"}

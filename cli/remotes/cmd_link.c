@@ -28,6 +28,7 @@ struct options {
     struct cli_options common;
     char *prefix;
     bool removals;
+    bool expiry;
     bool both;
     uint64_t rate;
     char *hours;
@@ -40,6 +41,9 @@ static const struct config_row table[] = {
              "add: replicate only the keys with this prefix; '' means all."),
     CLI_FLAG("removals", removals,
              "add: also replicate the permanent deletion of versions."),
+    CLI_FLAG("expiry", expiry,
+             "add: also delete the replicas of what the bucket's policy "
+             "expires. A new link does so unless you give --no-expiry."),
     CLI_FLAG(
         "both", both,
         "add: replicate in both directions, including permanent deletions. The "
@@ -376,14 +380,17 @@ static int check(const struct options *o, struct s3_client *client,
     return 0;
 }
 
-static int put_rules(struct s3_client *client, const char *bucket,
-                     const struct buf *rules, struct err *err)
+static int put_rules(const struct options *o, struct s3_client *client,
+                     const char *bucket, const struct buf *rules,
+                     struct err *err)
 {
-    const struct http_header try_rights = {LINK_RIGHTS_TRY_HEADER, "true"};
+    const struct http_header headers[] = {
+        {LINK_RIGHTS_TRY_HEADER, "true"},
+        {REPLICA_EXPIRY_HEADER, o->expiry ? "true" : "false"}};
     const struct s3_put p = {.bucket = bucket,
                              .content_type = "application/xml",
-                             .headers = &try_rights,
-                             .header_count = 1,
+                             .headers = headers,
+                             .header_count = cli_is_given("expiry") ? 2 : 1,
                              .body = {.data = rules->data, .size = rules->len}};
     struct http_response response = {0};
     const char *denied;
@@ -397,8 +404,14 @@ static int put_rules(struct s3_client *client, const char *bucket,
     if (denied != NULL) {
         warnings_print_as("link", "%s", denied);
     }
+    if (o->expiry &&
+        http_response_header(&response, REPLICA_EXPIRY_HEADER) == nullptr) {
+        rc = err_set(err, ERR_UNSUPPORTED,
+                     "--expiry: the link is set, but keeps expired replicas, "
+                     "because the server needs an upgrade");
+    }
     http_response_free(&response);
-    return 0;
+    return rc;
 }
 
 /* @to is REMOTE/BUCKET, or REMOTE for a bucket of the same name. */
@@ -429,12 +442,9 @@ static int add_link(const struct options *o, struct s3_client *client,
     plan.remote = remote = mem_strndup(to, len);
     rc = write_rules(o, client, bucket, plan, &rules, err);
     if (rc == 0) {
-        rc = put_rules(client, bucket, &rules, err);
+        rc = put_rules(o, client, bucket, &rules, err);
     }
     if (rc == 0) {
-        /* This only shows warnings, and the caller may lack the right. */
-        (void)answer_ask(client, "GET", "/-/links", STRINGS("review", bucket),
-                         NULL, &(struct err){{0}});
         result_texts(o->common.json, STRINGS("bucket", bucket, "to", to));
     }
     buf_free(&rules);

@@ -49,9 +49,8 @@ static const struct config_row table[] = {
               "or *. Administrators always may."),
     CLI_ROW(
         struct options, "accept", NAMES, accept, "", 0, 0, "LIST",
-        "add: the object properties that replicas are allowed to lose. Stores "
-        "other than Godwit and MinIO cannot preserve all properties. Run add "
-        "without this option to see which ones would be lost."),
+        "add: what replicas are allowed to lose: ids,times in a store other "
+        "than Godwit and MinIO, and locks in a bucket without Object Lock."),
     CLI_TEXT("assume", assume, "ABILITY",
              "add: what to assume where it cannot be tested. literal-keys says "
              "that the store keeps keys such as a//b as they are. An empty "

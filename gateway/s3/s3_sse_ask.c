@@ -7,8 +7,6 @@
 #include "base/text.h"
 #include "crypto/base64.h"
 #include "crypto/digest.h"
-#include "gateway/access/s3_access.h"
-#include "gateway/access/s3_context.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_sse.h"
 #include "store/documents/replica_name.h"
@@ -191,15 +189,6 @@ static bool by_bucket(struct request *r, struct sse_how *how)
     return true;
 }
 
-/* A replica of an unencrypted object gets no default encryption. Only the
- * bucket's storage policy overrules its source. */
-static bool is_like_source(struct request *r)
-{
-    return s3_is_replica(r) &&
-           (r->op == S3_OP_PutObject || r->op == S3_OP_CreateMultipartUpload) &&
-           !sse_is_required(r->store, r->bucket, r->key);
-}
-
 bool s3_sse_asked(struct request *r, struct sse_how *how)
 {
     if (s3_sse_is_replica(r)) {
@@ -210,12 +199,10 @@ bool s3_sse_asked(struct request *r, struct sse_how *how)
     if (!s3_sse_client(r, false, how) || !by_server(r, how)) {
         return false;
     }
-    if (how->kind != SSE_NONE || !by_bucket(r, how) || how->kind == SSE_NONE ||
-        !is_like_source(r)) {
-        return true;
+    if (how->kind == SSE_NONE) {
+        by_bucket(r, how); /* the request fails later without a bucket */
     }
-    *how = (struct sse_how){.kind = SSE_NONE};
-    return s3_require(r, "s3:ReplicateObject", r->bucket, r->key);
+    return true;
 }
 
 bool s3_sse_must_ask(struct request *r)

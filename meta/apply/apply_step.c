@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "meta/command/partition.h"
+#include "meta/tables/replication/apply_lock_setter.h"
 
 uint64_t step_entry(const struct step *s)
 {
@@ -225,6 +226,10 @@ static int insert_version(struct step *s, const struct command_bytes *etag,
     flags = replica_flags(s) | (hold ? VERSION_HELD | VERSION_HOLD_SAID : 0) |
             governed_ms << VERSION_GOVERNED_SHIFT;
     name = replica_stored_name(s);
+    rc = lock_setter_note_default(s, bucket, lock, retain_ms, &flags);
+    if (rc != 0) {
+        return rc;
+    }
     rc = step_run(
         s, SQL_INSERT_VERSION(
                s->place.late, U64(bucket), BLOB(c->key), U64(s->place.number),

@@ -240,6 +240,10 @@ struct command_more {
     const uint8_t *basis;
     /* A new version is dated after the newest of its key (version_order.h). */
     bool monotonic;
+    /* A replica without a retention gets the bucket's default. */
+    bool default_lock;
+    /* EXPIRE: the bucket's link also deletes the replicas. */
+    bool with_replicas;
     /* A migrated version comes with the rules of its old store, and stands
      * under them as it did there (meta/tables/moves/command_move.h). */
     bool with_rules;

@@ -54,6 +54,9 @@ struct meta_bucket;
 /* In the answer to a request that ends a two-way link: the other half could not
  * be removed. Its value is "REMOTE/BUCKET: REASON". */
 #define REPLICA_WAY_BACK_HEADER "x-godwit-way-back"
+/* In PutBucketReplication, and again in its answer: "true" if the link is to
+ * delete the replicas of what the bucket's policy expires, or else "false". */
+#define REPLICA_EXPIRY_HEADER "x-godwit-expiry"
 #define REPLICA_SUBRESOURCE "godwit-replica"
 #define REPLICA_SITE_HEADER "x-godwit-site" /* in GetBucketVersioning */
 /* In every answer to a Godwit: replica_store (docs/internals/WIRE.md). */

@@ -422,6 +422,19 @@ enum s3_error s3_replication_judge_new(const void *p, size_t len,
     return judge(p, len, true, out, err);
 }
 
+/* Other rules are another walk, but other flags are not. */
+static uint64_t walk_of(const uint8_t *value, size_t len)
+{
+    uint8_t head[sizeof(uint64_t)];
+    uint64_t crc;
+
+    memcpy(head, value, sizeof head);
+    command_link_set_flags(head, 0);
+    crc = crc64nvme(0, head, sizeof head);
+    crc = crc64nvme(crc, value + sizeof head, len - sizeof head);
+    return (crc & INT64_MAX) | 1;
+}
+
 bool s3_replication_read(const void *value, size_t len,
                          struct s3_replication *out)
 {
@@ -462,8 +475,9 @@ bool s3_replication_read(const void *value, size_t len,
     }
     out->changed = command_link_edition(value) != 0;
     out->scanned = command_link_is_scanned(value);
-    if (out->existing || out->changed) { /* other rules are another walk */
-        out->walk = (crc64nvme(0, value, len) & INT64_MAX) | 1;
+    out->flags = command_link_flags(value);
+    if (out->existing || out->changed) {
+        out->walk = walk_of(value, len);
     }
     return true;
 }

@@ -88,7 +88,8 @@ struct s3_replication {
      * those that earlier rules have skipped. This field is the id of that scan,
      * or 0 if no scan is needed. */
     uint64_t walk;
-    bool scanned; /* command_link_is_scanned */
+    bool scanned;   /* command_link_is_scanned */
+    unsigned flags; /* command_link_flags */
     struct s3_link_options options;
     struct s3_replication_rule *rules;
     size_t count;

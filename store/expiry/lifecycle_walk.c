@@ -68,6 +68,11 @@ struct bucket_expiry {
     uint64_t id;                 /* of those two, or META_DUE_NONE */
 };
 
+struct due_list {
+    struct command_expiry items[META_DELETE_MAX];
+    size_t count;
+};
+
 /* One step in one partition of the bucket. */
 struct round {
     struct lifecycle_walks *w;
@@ -83,8 +88,7 @@ struct round {
     bool fresh;      /* no key has a time by other rules */
     bool may_keep;   /* versions may be on hold, or retained */
     bool moves;      /* a version is due for the transition job */
-    struct command_expiry due[META_DELETE_MAX];
-    size_t due_count;
+    struct due_list due, due_with_replicas;
     struct command_due times[META_DELETE_MAX];
     size_t time_count;
     uint64_t position; /* where the step began */
@@ -145,13 +149,14 @@ static int propose(struct round *r, struct buf *command,
 
 /* That the bucket still has these rules, and that deletion is not paused, is
  * asked by propose. */
-static int check_due(const struct round *r, struct err *err)
+static int check_due(const struct round *r, const struct due_list *due,
+                     struct err *err)
 {
     bool ends =
         s3_lifecycle_ends(&r->by.rules) || store_policy_ends(r->by.policy);
 
-    for (size_t i = 0; i < r->due_count; i++) {
-        if (!ends || r->due[i].due_ms > r->now_ms) {
+    for (size_t i = 0; i < due->count; i++) {
+        if (!ends || due->items[i].due_ms > r->now_ms) {
             deletion_refuse(DELETER_EXPIRY, 0,
                             "no rule of the bucket %s has ended a version that "
                             "was chosen",
@@ -162,32 +167,42 @@ static int check_due(const struct round *r, struct err *err)
     return 0;
 }
 
-static int flush_due(struct round *r, struct err *err)
+static void clear_due(struct due_list *due)
+{
+    for (size_t i = 0; i < due->count; i++) {
+        free((char *)due->items[i].key.p);
+    }
+    due->count = 0;
+}
+
+static int flush_due(struct round *r, struct due_list *due, struct err *err)
 {
     struct buf command = {0};
-    int rc = check_due(r, err);
+    int rc = check_due(r, due, err);
 
-    if (rc == 0 && r->due_count > 0) {
+    if (rc == 0 && due->count > 0) {
         COMMAND(&command, EXPIRE, .bucket = bytes_of(r->bucket->name),
-                .items = COMMAND_LIST(r->due, r->due_count),
+                .items = COMMAND_LIST(due->items, due->count),
                 .time_ms = store_date_ms(r->w->store));
+        if (due == &r->due_with_replicas) {
+            command_add_more(&command, 0,
+                             &(struct command_more){.with_replicas = true});
+        }
         rc = propose(r, &command, NULL, err);
-        metric_add(r->w->expired, rc == 0 ? r->due_count : 0);
+        metric_add(r->w->expired, rc == 0 ? due->count : 0);
     }
-    for (size_t i = 0; i < r->due_count; i++) {
-        free((char *)r->due[i].key.p);
-    }
-    r->due_count = 0;
+    clear_due(due);
     return rc;
 }
 
-static int add_due(struct round *r, const struct meta_list_entry *e,
-                   uint64_t version, uint64_t due_ms, struct err *err)
+static int add_due(struct round *r, struct due_list *due,
+                   const struct meta_list_entry *e, uint64_t version,
+                   uint64_t due_ms, struct err *err)
 {
-    r->due[r->due_count++] =
+    due->items[due->count++] =
         (struct command_expiry){bytes_of(mem_strdup(e->name)), version,
                                 e->modified_ms, e->size_bytes, due_ms};
-    return r->due_count == META_DELETE_MAX ? flush_due(r, err) : 0;
+    return due->count == META_DELETE_MAX ? flush_due(r, due, err) : 0;
 }
 
 /* ---- when to look at a key again ---- */
@@ -285,6 +300,8 @@ static int let_go(struct round *r, const struct policy_seen *seen,
     bool by_policy = end->by_policy_ms <= r->now_ms;
     bool names = e->is_latest && !e->is_marker; /* the key names it */
     uint64_t due_ms = by_policy ? end->by_policy_ms : end->by_rule_ms;
+    bool is_sent = by_policy && (r->links.flags & LINK_DELETES_EXPIRED) != 0;
+    struct due_list *due = is_sent ? &r->due_with_replicas : &r->due;
     bool needed = false;
     int rc = 0;
 
@@ -308,10 +325,10 @@ static int let_go(struct round *r, const struct policy_seen *seen,
     r->goes = true;
     /* It becomes history first, if the bucket has one. */
     if (names) {
-        rc = add_due(r, e, META_VERSION_CURRENT, due_ms, err);
+        rc = add_due(r, due, e, META_VERSION_CURRENT, due_ms, err);
     }
     return rc == 0 && (by_policy || !names)
-               ? add_due(r, e, e->version, due_ms, err)
+               ? add_due(r, due, e, e->version, due_ms, err)
                : rc;
 }
 
@@ -370,7 +387,10 @@ static int flush_all(struct round *r, uint64_t changes, struct err *err)
     int rc = end_key(r, err);
 
     if (rc == 0) {
-        rc = flush_due(r, err);
+        rc = flush_due(r, &r->due, err);
+    }
+    if (rc == 0) {
+        rc = flush_due(r, &r->due_with_replicas, err);
     }
     if (rc == 0) {
         rc = flush_times(r, changes, err);
@@ -547,9 +567,8 @@ static int take_step(struct walk_step *s,
     expiry_free(&r->by);
     s3_replication_free(&r->links);
     free(r->key);
-    for (size_t i = 0; i < r->due_count; i++) {
-        free((char *)r->due[i].key.p);
-    }
+    clear_due(&r->due);
+    clear_due(&r->due_with_replicas);
     for (size_t i = 0; i < r->time_count; i++) {
         free((char *)r->times[i].key.p);
     }

@@ -92,7 +92,8 @@ enum remote_mark {
     REMOTE_MARKS
 };
 #define MARK_OF(value) (1u + (value))
-#define REMOTE_LITERAL_KEYS 1u /* in MARK_ASSUMED: keys are not paths */
+#define REMOTE_LITERAL_KEYS 1u   /* in MARK_ASSUMED: keys are not paths */
+#define REMOTE_MAY_LOSE_LOCKS 2u /* and: replicas may arrive unlocked */
 struct remote_marks {
     uint64_t of[REMOTE_MARKS]; /* 0: unknown */
 };

@@ -32,7 +32,7 @@ static enum link_state state_when_disabled(const struct link_facts *f)
     if (f->owed != META_OWED_NOTHING) {
         return LINK_IS_QUEUED;
     }
-    if (f->is_unsent || (awaits_scan && f->is_older)) {
+    if (f->is_replaced || f->is_unsent || (awaits_scan && f->is_older)) {
         return LINK_IS_SUSPENDED;
     }
     if (f->is_lacking) {
@@ -53,7 +53,7 @@ enum link_state link_state_of(const struct link_facts *f)
     if (f->owed != META_OWED_NOTHING) {
         return f->owed == META_OWED_FAILED ? LINK_IS_FAILING : LINK_IS_QUEUED;
     }
-    if (f->scan_runs && (f->is_older || f->is_unsent)) {
+    if (f->is_replaced || (f->scan_runs && (f->is_older || f->is_unsent))) {
         return LINK_IS_UNSCANNED;
     }
     if (f->is_lacking) {
@@ -86,6 +86,7 @@ static enum link_state read_state(struct store *store,
         s3_replication_covering(rules, key, o->tags, o->tags_len, o->is_marker,
                                 sse_kind_of(o->attrs, o->attrs_len) == SSE_KMS);
     struct link_facts f = {.is_older = o->modified_ms < rules->since_ms,
+                           .is_replaced = (rules->flags & LINK_REPLACED) != 0,
                            .is_unsent = o->is_unsent,
                            .is_lacking = o->is_lacking};
     uint64_t walked;

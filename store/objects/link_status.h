@@ -4,7 +4,8 @@
  * An empty backlog shows that only for a version that is known to have entered
  * the backlog, because it was written under the link or a scan has passed it,
  * and that the link has not skipped. The confirmation then stands until a check
- * disproves it. The version's metadata is no evidence.
+ * disproves it, or the destination is replaced. The version's metadata is no
+ * evidence.
  *
  * Threads: any. Only link_needs may block; link_status reads the local copy of
  * the catalogue without waiting.
@@ -27,7 +28,8 @@ struct link_facts {
     bool is_wanted, is_disabled;
     bool rule_scans; /* it asks for existing objects */
 
-    bool is_older; /* than the link to this destination */
+    bool is_older;    /* than the link to this destination */
+    bool is_replaced; /* LINK_REPLACED */
     enum meta_owed_state owed;
     bool is_unsent, is_lacking; /* as in struct meta_object */
 
@@ -40,7 +42,7 @@ enum link_state {
     LINK_IS_LEAVING,    /* nor this, but the sender has yet to see its change */
     LINK_IS_QUEUED,     /* it is in the backlog */
     LINK_IS_FAILING,    /* and the last attempt has failed */
-    LINK_IS_UNSCANNED,  /* the running scan will queue it */
+    LINK_IS_UNSCANNED,  /* a running scan or check will queue it */
     LINK_IS_SUSPENDED,  /* a scan will do so once its rule is enabled */
     LINK_IS_LACKING,    /* a check has disproved its confirmation */
     LINK_IS_UNSENDABLE, /* the destination would take it for the newest */

@@ -579,20 +579,6 @@ bool sse_default(struct store *store, const char *bucket, const char *key,
     return true;
 }
 
-bool sse_is_required(struct store *store, const char *bucket, const char *key)
-{
-    struct access_bucket *b = NULL;
-    const char *master;
-    bool is;
-
-    if (find_bucket(store, bucket, false, &b) != 0) {
-        return true;
-    }
-    is = store_policy_seals(b->demands, key, &master);
-    access_bucket_free(b);
-    return is;
-}
-
 int sse_c_is_blocked(struct store *store, const char *bucket, bool wait,
                      bool *blocks, struct err *err)
 {

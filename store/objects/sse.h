@@ -92,10 +92,6 @@ enum sse_kind sse_kind_of(const void *attrs, size_t len);
 bool sse_default(struct store *store, const char *bucket, const char *key,
                  bool wait, struct sse_how *how);
 
-/* Returns true if the storage policy of @bucket requires that @key is
- * encrypted, or if this server does not know the bucket. */
-bool sse_is_required(struct store *store, const char *bucket, const char *key);
-
 /* Sets *@blocks to whether @bucket refuses new objects with SSE-C. @wait is as
  * for sse_default. */
 int sse_c_is_blocked(struct store *store, const char *bucket, bool wait,

@@ -162,10 +162,9 @@ def try_unlocked_destination(link: Link) -> None:
     link.there.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
     link.there.create_bucket(Bucket="unlocked")
     link.there.put_bucket_versioning(Bucket="unlocked", VersioningConfiguration={"Status": "Enabled"})
-    said = link.godwit.cli("link", "add", "locked", f"{link.name}/unlocked").stderr
+    said = link.godwit.cli("link", "add", "locked", f"{link.name}/unlocked", check=False).stderr
     assert b"lacks Object Lock" in said, said
-    link.godwit.cli("link", "rm", "locked")
-    assert b"Object Lock" not in link.godwit.cli("link", "add", "locked", link.name).stderr
+    link.godwit.cli("link", "add", "locked", link.name)
 
 
 def run(name: str, store: other_stores.OtherStore, other: other_stores.OtherStore,

@@ -39,6 +39,7 @@
 #include "policy/object_facts.h"
 #include "policy/policy_text.h"
 #include "store/documents/bucket_policy.h"
+#include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
 #include "store/expiry/version_end.h"
 #include "store/jobs/key_slice.h"
@@ -47,6 +48,7 @@
 #include "store/objects/bucket_rules.h"
 #include "store/open/layout.h"
 #include "store/open/open.h"
+#include "store/remotes/links/link_locks.h"
 #include "store/remotes/sites/site_group.h"
 #include "store/rewrite/recode.h"
 #include "store/store.h"
@@ -453,6 +455,24 @@ static int need_key(struct store *store, const char *name, struct err *err)
                          name, name);
 }
 
+/* A policy that has locks already can be changed, whatever its link loses. */
+static int need_locks_at_link(struct store *store,
+                              const struct meta_bucket *bucket,
+                              const struct store_policy *policy,
+                              struct err *err)
+{
+    [[gnu::cleanup(s3_replication_free)]] struct s3_replication rules = {};
+    const struct meta_config *c = &bucket->config[META_CONFIG_REPLICATION];
+    struct store_policy *old = policy_of_bucket(bucket);
+    bool begins = store_policy_locks(policy) && !store_policy_locks(old);
+
+    store_policy_free(old);
+    if (!begins || !s3_replication_read(c->value, c->len, &rules)) {
+        return 0;
+    }
+    return link_locks_validate(store, &rules, err);
+}
+
 static size_t count_needs(const struct store_policy *policy)
 {
     return 1 + 2 * policy->count;
@@ -470,6 +490,9 @@ static int meet_need(struct store *store, const struct meta_bucket *bucket,
 
     if (n == 0) {
         int rc = residency_check_policy(store, bucket, policy, err);
+        if (rc == 0 && look_only) {
+            rc = need_locks_at_link(store, bucket, policy, err);
+        }
         if (rc != 0) {
             return rc == ERR_DENIED ? ERR_PRECONDITION : rc;
         }

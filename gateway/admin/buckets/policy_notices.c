@@ -15,12 +15,8 @@
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/s3_lifecycle.h"
-#include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
 #include "store/identity/user_names.h"
-#include "store/remotes/links/link_backlog.h"
-#include "store/remotes/links/link_locks.h"
-#include "store/remotes/sites/site_state.h"
 #include "store/store.h"
 
 /* ---- what the documents show ---- */
@@ -291,34 +287,6 @@ static bool may(struct request *r, const char *action)
     return allowed;
 }
 
-static void check_destination(void *request, const struct link_backlog *l)
-{
-    const char *remote = l->rules->remote, *bucket = l->rules->bucket;
-    struct request *r = request;
-    bool has_lock = false;
-    int rc;
-
-    if (text_starts(remote, SITE_REMOTE_PREFIX)) {
-        return; /* the sites of a group share Object Lock */
-    }
-    rc = link_locks_ask(r->store, l->rules, &has_lock);
-    if (!has_lock) {
-        notices_add(r,
-                    "the destination %s Object Lock, so locked versions can "
-                    "fail or arrive unlocked; enable it on %s/%s",
-                    rc == 0 ? "lacks" : "may lack", remote, bucket);
-    }
-}
-
-void policy_notices_link(struct request *r, const char *bucket)
-{
-    struct err err = {{0}};
-
-    if (may(r, "godwit:AdminLinks")) {
-        (void)link_backlog_each(r->store, bucket, check_destination, r, &err);
-    }
-}
-
 static void check_opener(struct request *r, const char *name, struct buf *lines)
 {
     struct user_name found = {.row = ""};
@@ -369,14 +337,10 @@ static void check_zones(struct request *r, const struct meta_bucket *bucket,
 static void check_store(struct request *r, const struct meta_bucket *bucket,
                         const struct store_policy *new)
 {
-    bool locks = store_policy_locks(new);
-
-    if (locks && bucket->config[META_CONFIG_OBJECT_LOCK].value == NULL) {
+    if (store_policy_locks(new) &&
+        bucket->config[META_CONFIG_OBJECT_LOCK].value == NULL) {
         notices_add(
             r, "the policy enables versioning and Object Lock permanently");
-    }
-    if (locks && bucket->config[META_CONFIG_REPLICATION].value != NULL) {
-        policy_notices_link(r, bucket->name);
     }
     if (new != NULL) {
         check_zones(r, bucket, new);

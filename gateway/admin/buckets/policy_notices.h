@@ -36,7 +36,5 @@ void policy_notices(struct request *r, const struct meta_bucket *bucket,
 void policy_notices_declared(struct request *r,
                              const struct meta_bucket *bucket,
                              const struct store_policy *new);
-/* Warns if the link of @bucket cannot replicate locks. It asks the remote. */
-void policy_notices_link(struct request *r, const char *bucket);
 
 #endif

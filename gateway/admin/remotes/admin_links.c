@@ -3,7 +3,6 @@
 #include "base/err.h"
 #include "base/json/json_write.h"
 #include "gateway/admin/admin.h"
-#include "gateway/admin/buckets/policy_notices.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_replication.h"
@@ -60,6 +59,7 @@ static void show_link(void *request, const struct link_backlog *l)
     json_write_text(w, "trouble", l->trouble);
     json_write_text(w, "forbidden", forbidden.text);
     json_write_bool(w, "both", rules->options.both);
+    json_write_bool(w, "expiry", (rules->flags & LINK_DELETES_EXPIRED) != 0);
     json_write_u64(w, "rate", rules->options.rate);
     json_write_bool(w, "paused",
                     !s3_link_is_open(&rules->options, clock_real_ms()));
@@ -73,7 +73,7 @@ static void show_link(void *request, const struct link_backlog *l)
     json_write_end(w);
 }
 
-/* With ?review=BUCKET, only the link of that bucket, and its notices. */
+/* With ?review=BUCKET, only the link of that bucket. */
 int admin_links(struct request *r, struct err *err)
 {
     const char *review = admin_param(r, "review");
@@ -83,9 +83,6 @@ int admin_links(struct request *r, struct err *err)
 
     if (rc != 0) {
         return rc;
-    }
-    if (b.config[META_CONFIG_OBJECT_LOCK].value != NULL) {
-        policy_notices_link(r, review);
     }
     meta_bucket_free(&b);
     json_write_array(r->json, "links");

@@ -1,4 +1,5 @@
 /* Other stores below /-/: /-/remotes and the routes below it. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -40,6 +41,9 @@ static int write_abilities(struct request *r, const char *name, struct err *err)
     json_write_text(
         r->json, "assume",
         (m.of[MARK_ASSUMED] & REMOTE_LITERAL_KEYS) != 0 ? LITERAL_KEYS : "");
+    json_write_text(
+        r->json, "accept",
+        (m.of[MARK_ASSUMED] & REMOTE_MAY_LOSE_LOCKS) != 0 ? "locks" : "");
     return rc;
 }
 
@@ -282,12 +286,21 @@ static int check_fields(const struct wish *w, const struct meta_remote *m,
     return 0;
 }
 
+static bool accepts(const struct wish *w, const char *loss)
+{
+    char list[ACCEPT_MAX + 3], item[ACCEPT_MAX];
+
+    snprintf(list, sizeof list, ",%s,", w->accept);
+    snprintf(item, sizeof item, ",%s,", loss);
+    return strstr(list, item) != NULL;
+}
+
 /* Whoever added a plain store has given the consent already. */
 static bool has_consent(struct store *store, const struct wish *w)
 {
     struct remote_marks m;
 
-    if (strcmp(w->accept, LOSES) == 0) {
+    if (accepts(w, "ids") && accepts(w, "times")) {
         return true;
     }
     return remote_recorded(store, w->name, "", &m, NULL) == 0 &&
@@ -295,10 +308,16 @@ static bool has_consent(struct store *store, const struct wish *w)
            remote_kind_of(remote_marks_protocol(&m)) == REMOTE_PLAIN;
 }
 
-static void set_assumed(const void *assume, struct remote_marks *m)
+static void set_assumed(const void *wish, struct remote_marks *m)
 {
-    m->of[MARK_ASSUMED] =
-        strcmp(assume, LITERAL_KEYS) == 0 ? REMOTE_LITERAL_KEYS : 0;
+    const struct wish *w = wish;
+    uint64_t *assumed = &m->of[MARK_ASSUMED];
+
+    if (w->assume != NULL) {
+        *assumed &= ~(uint64_t)REMOTE_LITERAL_KEYS;
+        *assumed |= w->assume[0] != '\0' ? REMOTE_LITERAL_KEYS : 0;
+    }
+    *assumed |= accepts(w, "locks") ? REMOTE_MAY_LOSE_LOCKS : 0;
 }
 
 static int assume(struct request *r, const struct wish *w,
@@ -308,8 +327,7 @@ static int assume(struct request *r, const struct wish *w,
     int rc;
 
     request_who(r, &actor);
-    rc = remote_change_marks(r->store, remote, "", set_assumed, w->assume,
-                             &actor, err);
+    rc = remote_change_marks(r->store, remote, "", set_assumed, w, &actor, err);
     return admin_show_error(r, rc, err);
 }
 
@@ -375,7 +393,10 @@ static int put_remote(struct request *r, struct wish *w,
     if (rc == 0 && changes_key) {
         try_uses(r, remote);
     }
-    return rc == 0 && w->assume != NULL ? assume(r, w, remote, err) : rc;
+    if (rc != 0 || (w->assume == NULL && !accepts(w, "locks"))) {
+        return rc;
+    }
+    return assume(r, w, remote, err);
 }
 
 /* Unless the request names a region, the store at a new address does. It is

@@ -67,7 +67,8 @@ ADMIN_INPUTS(AdminRemotePut,
             "Who may replicate to it (docs/reference/ACCESS.md), separated "
             "by commas, or *"),
         IN_TEXT("accept",
-            "What may be lost in a store other than Godwit or MinIO: ids,times",
+            "What replicas may lose: ids,times in a store other than Godwit or "
+            "MinIO, and locks in a bucket without Object Lock",
             .nullable = true),
         IN_TEXT("assume",
             "What to assume where it cannot be tested: literal-keys, or "
@@ -96,9 +97,7 @@ ADMIN_INPUTS(AdminRemoteRemove, PARAMS(NAME));
 
 ADMIN_INPUTS(AdminLinks,
     PARAMS(
-        IN_TEXT("review",
-            "Only this bucket, with a notice if its destination lacks "
-            "Object Lock")));
+        IN_TEXT("review", "Only this bucket")));
 
 ADMIN_INPUTS(AdminLinkCheck,
     PARAMS(

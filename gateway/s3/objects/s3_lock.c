@@ -26,7 +26,6 @@
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/replication/lock_setter.h"
 #include "policy/store_policy.h"
-#include "store/documents/s3_replication.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
@@ -214,25 +213,6 @@ void s3_get_object_lock(struct request *r)
 
 /* ---- of a version ---- */
 
-/* Returns false if a reply was made. */
-static bool name_setter(struct request *r, struct command_more *more)
-{
-    struct meta_bucket bucket = {0};
-    const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
-    struct s3_replication rules;
-    bool shared;
-
-    if (!request_bucket(r, &bucket)) {
-        return false;
-    }
-    shared =
-        s3_replication_read(c->value, c->len, &rules) && rules.options.both;
-    more->lock_setter = shared ? LOCK_BY_SHARED_CLIENT : LOCK_BY_CLIENT;
-    s3_replication_free(&rules);
-    meta_bucket_free(&bucket);
-    return true;
-}
-
 /* A version's own retention cannot undercut a rule's minimum, so the request
  * would succeed without the effect that it asks for. Returns false if an error
  * reply was made. */
@@ -282,11 +262,12 @@ static void set(struct request *r, enum command_type type,
     int rc;
 
     s3_more_state(r, type, more);
-    if (!s3_require_effect(r) || !name_setter(r, more) ||
+    if (!s3_require_effect(r) ||
         (type == COMMAND_OBJECT_RETAIN && !respects_rules(r, more))) {
         return;
     }
     more->ordered = true;
+    more->lock_setter = LOCK_BY_SHARED_CLIENT;
     timekeeper_tell_soon(r->store);
     command_object_set(&r->command, type, r->bucket, r->key, more, r->time_ms);
     rc = request_propose_wait(r, NULL, &err);

@@ -29,6 +29,7 @@
 #include "store/remotes/links/link_backlog.h"
 #include "store/remotes/links/link_check.h"
 #include "store/remotes/links/link_destinations.h"
+#include "store/remotes/links/link_locks.h"
 #include "store/remotes/links/link_remote.h"
 #include "store/remotes/links/link_rights.h"
 #include "store/remotes/moves/move.h"
@@ -200,7 +201,7 @@ static bool judge_loop(struct linking *l, uint64_t site)
 }
 
 /* Whoever puts the rules means the bucket that has this name now. */
-static int try_destination(const struct linking *l, struct remote_bucket *out,
+static int try_destination(struct linking *l, struct remote_bucket *out,
                            struct err *err)
 {
     struct store *store = l->request->store;
@@ -208,9 +209,14 @@ static int try_destination(const struct linking *l, struct remote_bucket *out,
 
     if (rc == ERR_UNAVAILABLE && strstr(err->text, REMOTE_WRONG) != NULL &&
         remote_accept_destination(store, l->remote.name, l->rules.bucket)) {
+        l->before.flags |= LINK_REPLACED;
         rc = remote_try_bucket(store, &l->remote, l->rules.bucket, out, err);
     }
-    return rc;
+    if (rc != 0 || is_same_target(l) ||
+        l->bucket.config[META_CONFIG_OBJECT_LOCK].len == 0) {
+        return rc;
+    }
+    return link_locks_validate(store, &l->rules, err);
 }
 
 /* Rules that send nothing need no destination, so a link can be paused during
@@ -375,6 +381,52 @@ static int pass_on_scan(struct linking *l, struct err *err)
     return link_backlog_each(r->store, r->bucket, note_scan, l, err);
 }
 
+/* Returns the flags of a link whose author has not named any. Whoever links two
+ * ways may not know that the other side's policy would delete the originals. */
+static unsigned default_flags(const struct linking *l)
+{
+    const struct access_bucket *b = l->request->target;
+
+    if (is_same_target(l)) {
+        return l->before.flags;
+    }
+    if (l->back != 0 && (b == NULL || store_policy_ends(b->demands))) {
+        return 0;
+    }
+    return LINK_DELETES_EXPIRED;
+}
+
+/* Comes before the other store is changed. */
+static bool validate_expiry(struct linking *l)
+{
+    const char *expiry = request_header(l->request, REPLICA_EXPIRY_HEADER);
+
+    if (expiry == NULL) {
+        return true;
+    }
+    if (!names_have(STRINGS("true", "false"), expiry)) {
+        return refuse(l, REPLICA_EXPIRY_HEADER ": must be true or false");
+    }
+    return meta_format(l->request->store->meta) >= LINK_FLAGS_FORMAT ||
+           refuse(l, "--expiry: upgrade all servers of the cluster first");
+}
+
+static void set_flags(struct linking *l)
+{
+    const char *expiry = request_header(l->request, REPLICA_EXPIRY_HEADER);
+    unsigned flags = default_flags(l);
+
+    if (expiry != NULL) {
+        flags &= ~LINK_EXPIRY;
+        flags |= strcmp(expiry, "true") == 0 ? LINK_DELETES_EXPIRED
+                                             : LINK_KEEPS_EXPIRED;
+        reply_header_text(l->request, REPLICA_EXPIRY_HEADER, expiry);
+    }
+    if (meta_format(l->request->store->meta) >= LINK_FLAGS_FORMAT) {
+        command_link_set_flags(l->value->data, flags);
+    }
+}
+
 static bool prepare_link(struct linking *l)
 {
     struct request *r = l->request;
@@ -384,7 +436,7 @@ static bool prepare_link(struct linking *l)
     if (l->rules.options.both && text_starts(l->rules.remote, LINK_BACK_TO)) {
         text_u64(l->rules.remote + strlen(LINK_BACK_TO), &l->back);
     }
-    if (!judge_bucket(l) || !is_backlog_gone(l) ||
+    if (!validate_expiry(l) || !judge_bucket(l) || !is_backlog_gone(l) ||
         (l->back != 0 && !find_way_back(l)) || !judge_remote(l) ||
         (l->rules.options.both && l->back == 0 && !link_back(l))) {
         return false;
@@ -395,6 +447,7 @@ static bool prepare_link(struct linking *l)
     rc = meta_share_names(r->store->meta, r->bucket, l->site, &err);
     rc = rc == 0 ? set_edition(l, &err) : rc;
     rc = rc == 0 ? pass_on_scan(l, &err) : rc;
+    set_flags(l);
     return request_ok(r, rc, &err);
 }
 

@@ -209,6 +209,14 @@ static bool readmit(struct request *r, struct command_more *more)
     return request_ok(r, rc, &err);
 }
 
+/* The sides of a two-way link have the same locks. MinIO does not say which
+ * kind its link is, so any link here counts as the way back. */
+static bool is_one_way(const struct request *r)
+{
+    return s3_minio_asked(r) ? r->target == NULL || r->target->links == NULL
+                             : request_header(r, REPLICA_LINK_HEADER) == NULL;
+}
+
 bool s3_replica_take(struct request *r, const char *minio_id,
                      struct command_more *more)
 {
@@ -219,6 +227,8 @@ bool s3_replica_take(struct request *r, const char *minio_id,
         !judge_etag(r) || !s3_replica_judge_checksum(r)) {
         return false;
     }
+    more->default_lock =
+        is_one_way(r) && meta_format(r->store->meta) >= LINK_FLAGS_FORMAT;
     if (s3_minio_asked(r)) {
         return s3_minio_take(r, minio_id, more) && readmit(r, more);
     }

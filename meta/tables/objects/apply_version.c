@@ -581,7 +581,8 @@ int version_retention(struct step *s, uint64_t bucket, uint8_t *lock,
     }
     if (*lock == META_LOCK_NONE && bucket_is(s, BUCKET_LOCKED) &&
         !s->c->more.replica.moved &&
-        !(s->c->more.replica.site != 0 && timeline_has_begun(s))) {
+        (s->c->more.replica.site == 0 || s->c->more.default_lock ||
+         !timeline_has_begun(s))) {
         rc = default_retention(s, bucket, now, lock, retain_ms);
     }
     return rc == 0

@@ -294,6 +294,7 @@ static uint64_t what_of_removal(const struct step *s,
         erased && (v->flags & VERSION_IS_MARKER) != 0 && timeline_has_begun(s);
 
     return (v->modified_ms & REPLICA_TIME_MAX) << META_OWED_TIME_SHIFT |
+           (s->c->more.with_replicas ? META_OWED_EXPIRED : 0) |
            (erased ? META_OWED_ERASED : 0) | (marker ? META_OWED_MARKER : 0) |
            (brought ? META_OWED_BROUGHT : 0) |
            (v->name >= META_VERSION_SHARED ? META_OWED_SHARED : 0) |
@@ -305,6 +306,9 @@ static int owe_removal(struct step *s, uint64_t bucket,
                        const struct version_row *v)
 {
     uint64_t version = version_number_of(v), weakened = 0, changed = 0;
+    /* No other store has the marker that an expiry has made. */
+    bool is_sent = !is_lifecycle(s) || (s->c->more.with_replicas &&
+                                        (v->flags & VERSION_IS_EXPIRY) == 0);
     struct owed_row r;
     int rc = read_row(s, bucket, key, version, &r);
 
@@ -314,7 +318,7 @@ static int owe_removal(struct step *s, uint64_t bucket,
     if (rc == 0 && (v->flags & VERSION_HAS_SETTERS) != 0) {
         rc = retention_read_stamps(s, bucket, key, v, &weakened, &changed);
     }
-    return rc == 0 && is_ordered(s) && !is_lifecycle(s)
+    return rc == 0 && is_ordered(s) && is_sent
                ? owe(s, bucket, key, version | META_OWED_REMOVAL,
                      what_of_removal(s, v) | what_of_locks(s, v, &r, weakened),
                      0)

@@ -94,6 +94,22 @@ static int write_parts(struct step *s, uint64_t bucket, struct version_row *v,
                            U64(p->client), U64(p->source), U64(p->echoed)));
 }
 
+int lock_setter_note_default(struct step *s, uint64_t bucket, uint8_t lock,
+                             uint64_t retain_ms, uint64_t *flags)
+{
+    struct version_row v = {.seq = s->place.number, .flags = *flags};
+    unsigned brought = s->made.given ? s->made.lock : s->c->more.lock;
+    int rc;
+
+    if (!s->c->more.default_lock || brought != META_LOCK_NONE ||
+        lock != META_LOCK_GOVERNANCE) {
+        return 0;
+    }
+    rc = write_parts(s, bucket, &v, &(struct parts){.client = retain_ms});
+    *flags = v.flags;
+    return rc;
+}
+
 int lock_setter_note_removed(struct step *s, uint64_t bucket,
                              const struct command_bytes *key,
                              const struct version_row *v)

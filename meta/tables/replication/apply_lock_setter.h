@@ -6,8 +6,7 @@
  * of a one-way source. Then these rules hold:
  *
  * - Neither a one-way source nor another store's rule ends the client's part.
- * - A client that ends its part leaves the source's. It can end that next,
- *   because after a fail-over nobody else can.
+ * - A client ends the source's part with its own, unless it is LOCK_BY_CLIENT.
  * - A lock that replicates both ways belongs to the clients of both stores.
  *
  * Compliance mode needs no record, because nobody can end it. Commands without
@@ -35,6 +34,11 @@ int lock_setter_apply(struct step *s, uint64_t bucket, struct version_row *v,
  * governance mode of @v. */
 int lock_setter_may_bypass(struct step *s, uint64_t bucket,
                            const struct version_row *v, bool *may);
+/* The default retention that a new replica gets here counts as a client's part.
+ * @lock, @retain_ms and *@flags are those of the version at s->place. */
+[[nodiscard]] int lock_setter_note_default(struct step *s, uint64_t bucket,
+                                           uint8_t lock, uint64_t retain_ms,
+                                           uint64_t *flags);
 int lock_setter_note_removed(struct step *s, uint64_t bucket,
                              const struct command_bytes *key,
                              const struct version_row *v);

@@ -63,7 +63,9 @@ uint64_t command_replica_key(const void *key, size_t len)
 #define EDITION_MAX 0x3fffu
 /* Older programs count it as part of the edition, and so pass it on. */
 #define SCANNED ((uint64_t)1 << 62)
-#define SINCE (((uint64_t)1 << EDITION_SHIFT) - 1)
+#define FLAGS_SHIFT 45
+#define FLAGS_MAX 7u
+#define SINCE (((uint64_t)1 << FLAGS_SHIFT) - 1)
 
 void command_link_begin(struct buf *out, const char *remote)
 {
@@ -125,4 +127,18 @@ void command_link_set_scanned(void *value)
 {
     CHECK(command_link_edition(value) != 0);
     store_u64(value, load_u64(value) | SCANNED);
+}
+
+unsigned command_link_flags(const void *value)
+{
+    return (unsigned)(load_u64(value) >> FLAGS_SHIFT) & FLAGS_MAX;
+}
+
+void command_link_set_flags(void *value, unsigned flags)
+{
+    uint64_t changed = command_link_flags(value) ^ flags;
+
+    CHECK(flags <= FLAGS_MAX);
+    CHECK((flags & LINK_EXPIRY) != LINK_EXPIRY);
+    store_u64(value, load_u64(value) ^ changed << FLAGS_SHIFT);
 }

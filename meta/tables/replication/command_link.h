@@ -109,6 +109,8 @@ enum meta_owed_what {
  * also holds that version's modification time. The time shares one integer with
  * the META_OWED_* flags, and is shifted left by this many bits. */
 #define META_OWED_TIME_SHIFT 8
+/* This bit above that time says that the bucket's policy has expired it. */
+constexpr uint64_t META_OWED_EXPIRED = (uint64_t)1 << 60;
 
 /* A change that only a disabled rule covers is *parked*: its time of the next
  * attempt is this number plus a digest of the rules. It stays owed, and is
@@ -339,5 +341,17 @@ void command_link_succeed(void *value, const void *before);
  * has ended under earlier rules. Call command_link_succeed first. */
 bool command_link_is_scanned(const void *value);
 void command_link_set_scanned(void *value);
+
+/* A server below this format would take the flags for a part of the time. */
+constexpr uint32_t LINK_FLAGS_FORMAT = 15;
+/* The replicas of what the bucket's policy expires are deleted, or are kept.
+ * With neither flag they are kept too, but nobody has chosen that. */
+constexpr unsigned LINK_DELETES_EXPIRED = 1;
+constexpr unsigned LINK_KEEPS_EXPIRED = 2;
+constexpr unsigned LINK_EXPIRY = LINK_DELETES_EXPIRED | LINK_KEEPS_EXPIRED;
+/* The destination was replaced, and no check has filled the new one yet. */
+constexpr unsigned LINK_REPLACED = 4;
+unsigned command_link_flags(const void *value);
+void command_link_set_flags(void *value, unsigned flags);
 
 #endif

@@ -8,8 +8,8 @@
 
 enum lock_setter {
     LOCK_BY_UNKNOWN,
-    LOCK_BY_CLIENT, /* of a bucket without a two-way link */
-    /* A client at either side of a two-way link. Those act as one store. */
+    LOCK_BY_CLIENT, /* only releases up to 0.8.0 write it */
+    /* A client here, or at the other side of a two-way link. */
     LOCK_BY_SHARED_CLIENT,
     LOCK_BY_RULE,
     LOCK_BY_STORE, /* the source of a one-way link */

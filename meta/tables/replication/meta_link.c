@@ -236,7 +236,8 @@ static void owed_row(sqlite3_stmt *s, void *row)
     READ_ROW(s, TO(o->key), TO(o->version), TO(o->number), TO(what),
              TO(o->size_bytes), TO(o->since_ms), TO(o->fails));
     o->what = (uint8_t)what;
-    o->modified_ms = what >> META_OWED_TIME_SHIFT;
+    o->modified_ms = what >> META_OWED_TIME_SHIFT & REPLICA_TIME_MAX;
+    o->is_expired = (what & META_OWED_EXPIRED) != 0;
 }
 
 static void owed_drop(void *row)

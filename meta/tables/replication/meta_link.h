@@ -82,6 +82,7 @@ struct meta_owed {
     unsigned what; /* enum meta_owed_what */
     /* For a removal, the modification time of the removed version. */
     uint64_t modified_ms;
+    bool is_expired; /* META_OWED_EXPIRED */
     uint64_t size_bytes;
     uint64_t since_ms;
     uint32_t fails;

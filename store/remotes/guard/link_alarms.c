@@ -8,6 +8,10 @@
 #include "base/monitor/alarm.h"
 #include "base/monitor/metrics.h"
 #include "base/units.h"
+#include "meta/meta.h"
+#include "meta/tables/users/meta_user.h"
+#include "policy/store_policy.h"
+#include "store/documents/bucket_policy.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"
 #include "store/remotes/links/link_backlog.h"
@@ -22,7 +26,7 @@
 #define LINKS_NAMED 2 /* more do not fit into an alarm */
 #define REASON_MAX 200
 
-enum trouble { FAILING, LATE, DIFFERS, UNCHECKED, TROUBLES };
+enum trouble { FAILING, LATE, DIFFERS, UNCHECKED, UNDECIDED, TROUBLES };
 
 static const struct alarm_kind alarms[TROUBLES] = {
     [FAILING] = {"link-failing",
@@ -43,7 +47,11 @@ static const struct alarm_kind alarms[TROUBLES] = {
                    "A replicated bucket cannot be compared with its remote.",
                    "Remove the cause that godwit link ls shows. The check is "
                    "tried again every minute, or at once by godwit link "
-                   "check."}};
+                   "check."},
+    [UNDECIDED] = {"link-keeps-expired",
+                   "What a bucket's policy expires stays at its link's remote.",
+                   "Choose: repeat godwit link add with --expiry to delete "
+                   "those replicas too, or with --no-expiry to keep them."}};
 
 struct watch {
     struct store *store;
@@ -52,6 +60,7 @@ struct watch {
 };
 
 struct survey {
+    struct store *store;
     size_t counts[TROUBLES];
     struct buf texts[TROUBLES];
     uint64_t different;
@@ -82,6 +91,28 @@ static uint64_t patience_ms(const struct s3_link_options *o)
            (uint64_t)((o->from_hour + 24 - o->to_hour) % 24) * HOUR_MS;
 }
 
+/* Every link sends erasures, and the sites of a group have the same policy. */
+static bool needs_choice(struct store *store, const struct link_backlog *b)
+{
+    [[gnu::cleanup(meta_bucket_free)]] struct meta_bucket bucket = {};
+    struct store_policy *policy;
+    bool deletes = false;
+
+    if ((b->rules->flags & LINK_EXPIRY) != 0 || b->rules->options.group ||
+        meta_format(store->meta) < LINK_FLAGS_FORMAT ||
+        meta_bucket_local(store->meta, b->bucket, &bucket, NULL) != 0) {
+        return false;
+    }
+    policy = policy_of_bucket(&bucket);
+    for (size_t i = 0; policy != NULL && i < policy->count; i++) {
+        const struct store_rule *rule = &policy->rules[i];
+        deletes |= (rule->maximum_ms > 0 || rule->versions_said) &&
+                   rule->at_end == STORE_END_DELETE;
+    }
+    store_policy_free(policy);
+    return deletes;
+}
+
 static void look_at(void *survey, const struct link_backlog *b)
 {
     struct survey *s = survey;
@@ -106,6 +137,9 @@ static void look_at(void *survey, const struct link_backlog *b)
     if (b->check->trouble[0] != '\0') {
         note(s, UNCHECKED, b, "%s", b->check->trouble);
     }
+    if (needs_choice(s->store, b)) {
+        note(s, UNDECIDED, b, "bucket %s", b->rules->bucket);
+    }
     s->different += unmended;
 }
 
@@ -129,7 +163,7 @@ static void show(const struct watch *w, struct survey *s)
 static uint64_t alarms_round(void *state)
 {
     struct watch *w = state;
-    struct survey s = {.different = 0};
+    struct survey s = {.store = w->store};
     uint64_t began_ms = clock_mono_ms(), rest_ms;
 
     if (!store_leads(w->store) ||

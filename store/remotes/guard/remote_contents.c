@@ -9,6 +9,7 @@
 #include "meta/tables/classes/meta_away.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/history/meta_follow.h"
+#include "store/documents/s3_replication.h"
 #include "store/objects/link_status.h"
 #include "store/remotes/guard/remote_identity.h"
 #include "store/store.h"
@@ -38,7 +39,9 @@ static bool was_there(const struct search *s, const char *key,
     if (was && u->kind == USE_MOVE) {
         was = o.is_moved;
     } else if (was) {
-        was = strcmp(link_status(s->store, u->rules, u->name, key, &o),
+        struct s3_replication rules = *u->rules;
+        rules.flags = 0; /* the store that is being replaced had it */
+        was = strcmp(link_status(s->store, &rules, u->name, key, &o),
                      "COMPLETED") == 0;
     }
     meta_object_free(&o);

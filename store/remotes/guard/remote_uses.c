@@ -294,20 +294,38 @@ static int restart_move(void *arg, const struct buf *old, struct buf *out,
 }
 
 /* The earlier store keeps its replicas, so receipts must name it. */
-static int mend_link(struct accepting *a, struct remote_use u, bool replaced,
+static int note_replaced(const struct accepting *a, struct remote_use u,
+                         struct err *err)
+{
+    char *url = mem_printf("the store that was replaced at %s", a->remote->url);
+    int rc = link_destinations_note(a->store, u.name, u.rules, url, err);
+
+    free(url);
+    return rc;
+}
+
+/* The confirmations count on only if the marks @seen show the same bucket. The
+ * check is ordered before the flag is set, or the job would clear that. */
+static int mend_link(const struct accepting *a, struct remote_use u,
+                     bool replaced, const struct remote_marks *seen,
                      struct err *err)
 {
     const struct link_check_order order = {u.name, u.rules->since_ms,
                                            .force = replaced};
-    char *url = mem_printf("the store that was replaced at %s", a->remote->url);
-    int rc = replaced
-                 ? link_destinations_note(a->store, u.name, u.rules, url, err)
-                 : 0;
+    bool is_same =
+        !replaced && (seen->of[MARK_SITE] != 0 || seen->of[MARK_CREATED] != 0);
+    int rc = replaced ? note_replaced(a, u, err) : 0;
 
-    free(url);
-    return rc == 0 && !u.rules->disabled
-               ? link_check_start(a->store, &order, NULL, err)
-               : rc;
+    if (rc == 0 && !is_same) {
+        rc = link_check_require(a->store, u.name, order.since_ms, false, err);
+    }
+    if (rc == 0 && !u.rules->disabled) {
+        rc = link_check_start(a->store, &order, NULL, err);
+    }
+    if (rc != 0 || is_same) {
+        return rc;
+    }
+    return link_check_set_replaced(a->store, u.name, order.since_ms, true, err);
 }
 
 /* The time 0 would also ask for unknown data to be deleted. */
@@ -345,7 +363,7 @@ static int find_class_data(const struct accepting *a, struct remote_use u,
  *     use    any bucket                           a replaced one also
  *     class  must have its data at a new address;
  *            is compared
- *     link   is checked                           with force
+ *     link   is checked                           begins again, with force
  *     move   (compares the address by itself)     begins its pass again
  */
 static int accept_use(void *accepting, struct remote_use u, struct err *err)
@@ -369,7 +387,7 @@ static int accept_use(void *accepting, struct remote_use u, struct err *err)
         return find_class_data(a, u, err);
     }
     if (a->stage == PREPARE && u.kind == USE_LINK) {
-        return mend_link(a, u, replaced, err);
+        return mend_link(a, u, replaced, &m, err);
     }
     if (a->stage == PREPARE && u.kind == USE_MOVE && replaced) {
         return meta_record_change(a->store->meta, &move, err);

@@ -161,6 +161,7 @@ static bool are_checks_paused(struct store *store, const struct link_backlog *b)
 bool link_backlog_is_catching_up(struct store *store,
                                  const struct link_backlog *b)
 {
-    return b->walking || (link_backlog_awaits_check(b) &&
-                          (b->owed == 0 || !are_checks_paused(store, b)));
+    return b->walking || (b->rules->flags & LINK_REPLACED) != 0 ||
+           (link_backlog_awaits_check(b) &&
+            (b->owed == 0 || !are_checks_paused(store, b)));
 }

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/wire.h"
 #include "meta/meta.h"
+#include "meta/propose.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/history/meta_timeline.h"
@@ -208,6 +209,29 @@ int link_check_require(struct store *store, const char *bucket,
         return rc;
     }
     return change(store, bucket, require, &since_ms, err);
+}
+
+int link_check_set_replaced(struct store *store, const char *bucket,
+                            uint64_t since_ms, bool is_replaced,
+                            struct err *err)
+{
+    [[gnu::cleanup(meta_bucket_free)]] struct meta_bucket b = {};
+    [[gnu::cleanup(buf_free)]] struct buf value = {};
+    const struct meta_config *c = &b.config[META_CONFIG_REPLICATION];
+    struct buf command = {};
+    int rc = meta_bucket_get(store->meta, bucket, &b, err);
+
+    if (rc != 0 || c->len == 0 || command_link_since(c->value) != since_ms ||
+        meta_format(store->meta) < LINK_FLAGS_FORMAT) {
+        return rc;
+    }
+    buf_append(&value, c->value, c->len);
+    command_link_set_flags(value.data,
+                           (command_link_flags(c->value) & LINK_EXPIRY) |
+                               (is_replaced ? LINK_REPLACED : 0));
+    command_config_rewrite(&command, &b, META_CONFIG_REPLICATION,
+                           bytes_of_buf(&value));
+    return propose_and_free(store->meta, &command, err);
 }
 
 int link_check_new_link(struct store *store, const char *bucket,

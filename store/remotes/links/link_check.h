@@ -133,6 +133,11 @@ int link_check_start(struct store *store, const struct link_check_order *o,
  * empty bucket needs none, unless it @receives the other side's versions. */
 int link_check_require(struct store *store, const char *bucket,
                        uint64_t since_ms, bool receives, struct err *err);
+/* Sets or clears the flag LINK_REPLACED, if @bucket still has that link. The
+ * job clears it once no check is running or required. */
+[[nodiscard]] int link_check_set_replaced(struct store *store,
+                                          const char *bucket, uint64_t since_ms,
+                                          bool is_replaced, struct err *err);
 /* Call it before @bucket gets a link that is made at @since_ms. If the bucket
  * has had a link before, the new one begins with a check, because the scan of
  * existing objects passes over what a Godwit has seen once. So it does if the

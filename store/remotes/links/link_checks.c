@@ -629,6 +629,12 @@ static void look_at(void *checker, const struct link_backlog *b)
     if (!job_goes_on(k->job)) {
         return;
     }
+    if ((b->rules->flags & LINK_REPLACED) != 0 &&
+        b->check->stage == LINK_IDLE && b->check->required == 0) {
+        /* After a failure, the next round finds the flag again. */
+        (void)link_check_set_replaced(k->store, b->bucket, order.since_ms,
+                                      false, &(struct err){});
+    }
     /* The other side of a two-way link erases what it has made itself. */
     order.and_back = is_owed_to_erasure(k, b);
     if (order.and_back) {

@@ -177,7 +177,9 @@ static int judge_absent(struct examination *x, size_t i,
         .fate = META_FATE_EXPIRED,
         .removals = f->rule->removals,
         .doubtful = c->lifecycle_unknown || may_be_restored(x, o),
-        .force = c->force};
+        .force = c->force,
+        .is_new = c->force && c->mends &&
+                  (c->transfer.rules->flags & LINK_REPLACED) != 0};
     bool hides = o->is_marker && place.since_ms == 0 && x->older_stays;
     struct meta_replica r;
     bool from_there;
@@ -219,7 +221,8 @@ static unsigned to_mend(const struct examination *x,
 {
     unsigned aspects = r.differs & ~(r.unsupported & COPY_TAGS);
 
-    if ((aspects & COPY_LOCKS) != 0 && link_locks_are_optional(o) &&
+    if ((aspects & COPY_LOCKS) != 0 &&
+        link_locks_are_optional(&x->c->transfer, o) &&
         link_locks_unsupported(&x->c->transfer, NULL)) {
         aspects &= ~(unsigned)COPY_LOCKS;
     }

@@ -271,7 +271,7 @@ int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
     int rc;
 
     *out = (struct link_hiding){.stays = false};
-    if ((t->owed->what & META_OWED_ERASED) == 0) {
+    if ((t->owed->what & META_OWED_ERASED) == 0 && !t->owed->is_expired) {
         return 0;
     }
     /* In this order, the listing shows all that is no longer owed. */

@@ -1,5 +1,5 @@
-/* link_hide.h: keeps an erasure from making an older version current at a
- * remote, which may have versions that are long gone here.
+/* link_hide.h: keeps an erasure or an expiry from making an older version
+ * current at a remote, which may have versions that are long gone here.
  *
  * On a two-way link those versions may yet arrive here. So the marker that
  * hides them is one that the remote sends on to every site, this one included.

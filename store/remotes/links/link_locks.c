@@ -1,15 +1,12 @@
 #include "store/remotes/links/link_locks.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/monitor/alarm.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
-#include "meta/tables/objects/meta_lock.h"
 #include "store/documents/s3_replication.h"
 #include "store/keys/remote.h"
 #include "store/keys/remote_abilities.h"
@@ -20,28 +17,37 @@
 #define RECORD_FRESH_MS 10000
 #define ANSWER_MS 5000 /* that somebody waits for a remote */
 
-static const struct alarm_kind replicas_unlocked ALARM_IS_ADVICE = {
+static const struct alarm_kind replicas_unlocked = {
     "link-replicas-unlocked",
     "Replicas lack the locks of a policy, because their bucket has no Object "
     "Lock.",
     "To lock them too, enable Object Lock at the destination, and run godwit "
-    "link check."};
+    "link check. Or accept the loss with godwit remote add --accept locks."};
 
-bool link_locks_are_optional(const struct meta_object *o)
+bool link_locks_may_be_lost(struct store *store,
+                            const struct s3_replication *rules)
+{
+    struct remote_marks m;
+
+    return remote_recorded(store, rules->remote, "", &m, &(struct err){}) ==
+               0 &&
+           (m.of[MARK_ASSUMED] & REMOTE_MAY_LOSE_LOCKS) != 0;
+}
+
+bool link_locks_are_optional(const struct link_transfer *t,
+                             const struct meta_object *o)
 {
     if (o->own_lock.hold ||
         version_lock_until(o->own_lock, false, clock_real_ms()) != 0) {
-        return false;
+        return link_locks_may_be_lost(t->store, t->rules);
     }
     return o->hold_said || o->is_weakened || link_retention(o) != NULL;
 }
 
 void link_locks_strip(struct meta_object *o)
 {
-    CHECK(!o->own_lock.hold);
-    meta_lock_hide_rules(o);
-    o->hold_said = false;
-    o->is_weakened = false;
+    o->lock = META_LOCK_NONE;
+    o->hold = o->hold_said = o->is_weakened = false;
 }
 
 /* S3 and Godwit use the first wording, and MinIO the second. The code beside
@@ -79,30 +85,38 @@ bool link_locks_unsupported(const struct link_transfer *t,
     return (remote_lacks(t->store, remote, bucket) & S3_LACKS_LOCKS) != 0;
 }
 
-int link_locks_ask(struct store *store, const struct s3_replication *rules,
-                   bool *has_lock)
+int link_locks_validate(struct store *store, const struct s3_replication *rules,
+                        struct err *err)
 {
-    struct s3_client *client = NULL;
-    struct err err = {{0}};
-    char *document = NULL;
-    int rc = remote_connect(store, rules->remote, ANSWER_MS, &client, &err);
+    struct s3_client *client = nullptr;
+    struct err silence = {};
+    unsigned lacks = 0;
 
-    if (rc != 0) {
-        return rc;
+    /* The sites of a group share Object Lock. */
+    if (!rules->options.group && !link_locks_may_be_lost(store, rules) &&
+        remote_connect(store, rules->remote, ANSWER_MS, &client, &silence) ==
+            0) {
+        s3_abilities_probe(client, rules->bucket, S3_LACKS_LOCKS, &lacks,
+                           &silence);
     }
-    rc = s3_client_get_document(client, rules->bucket, "object-lock", &document,
-                                &err);
-    *has_lock = s3_abilities_has_lock(document);
-    free(document);
     s3_client_free(client);
-    return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
+    if (lacks == 0) {
+        return 0;
+    }
+    return err_set(err, ERR_PRECONDITION,
+                   "the link's destination lacks Object Lock; enable it there, "
+                   "or let the replicas lose their locks with godwit remote "
+                   "add %s --accept locks",
+                   rules->remote);
 }
 
 void link_locks_raise_alarm(const struct link_transfer *t)
 {
     atomic_store(&t->shared->omits_locks, true);
-    alarm_raise(&replicas_unlocked, t->shared->own_site,
-                "This concerns the link of the bucket %s.", t->bucket);
+    if (!link_locks_may_be_lost(t->store, t->rules)) {
+        alarm_raise(&replicas_unlocked, t->shared->own_site,
+                    "This concerns the link of the bucket %s.", t->bucket);
+    }
 }
 
 void link_locks_clear_alarm(struct link_shared *s)

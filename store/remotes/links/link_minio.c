@@ -131,7 +131,10 @@ int link_minio_send(const struct link_transfer *t, const struct meta_object *o,
     if (rc == 0 && known && !o->is_marker) {
         return link_plain_set(t, o, id, err);
     }
-    return rc == 0 && is_new && !known ? send_new(t, o, id, err) : rc;
+    if (rc != 0 || known) {
+        return rc;
+    }
+    return is_new ? send_new(t, o, id, err) : LINK_SKIPPED;
 }
 
 /* Only the hash of a removed version's foreign id is left, so the id is looked

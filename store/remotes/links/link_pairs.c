@@ -327,6 +327,9 @@ bool link_may_have_expired(const struct s3_lifecycle *rules,
 
 enum link_count link_decide(const struct link_absence *a)
 {
+    if (a->is_new && a->fate != META_FATE_PRESENT) {
+        return LINK_SENT;
+    }
     switch (a->fate) {
         case META_FATE_PRESENT:
             return LINK_COMPARED;

@@ -78,6 +78,8 @@ struct link_absence {
      * lifecycle rules are unknown. */
     bool doubtful;
     bool force;
+    /* The remote replaces another, and is offered all, as by a new link. */
+    bool is_new;
 };
 /* Returns LINK_COMPARED if the remote has the version after all, and otherwise
  * LINK_SENT, LINK_WITHHELD, LINK_ENDED or LINK_PENDING. */

@@ -45,6 +45,7 @@
 #include "store/keys/remote.h"
 #include "store/remotes/links/link_cache.h"
 #include "store/remotes/links/link_destinations.h"
+#include "store/remotes/links/link_locks.h"
 #include "store/remotes/links/link_result.h"
 #include "store/remotes/links/link_ring.h"
 #include "store/remotes/links/link_transfer.h"
@@ -373,6 +374,7 @@ static int read_target(const struct lane *l, struct target *t, struct err *err)
         if (t->next_site.name != NULL) {
             t->digest = add_remote(t->digest, &t->next_site);
         }
+        t->digest ^= link_locks_may_be_lost(store, &t->rules);
         t->own_site = replica_site(store->cluster_id, &bucket);
         snprintf(t->header, sizeof t->header, "%s",
                  link_header_value(store, &bucket, &t->rules));

@@ -14,6 +14,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
+#include "store/remotes/links/link_fate.h"
 #include "store/remotes/links/link_hide.h"
 #include "store/remotes/links/link_internal.h"
 #include "store/remotes/links/link_ring.h"
@@ -29,6 +30,7 @@ struct named {
     char checksum[META_CHECK_MAX];
     char age[DECIMAL_MAX];
     struct link_naming naming;
+    bool is_stored; /* the site has just taken its upload */
 };
 
 static void add_header(struct named *n, const char *name, const char *value)
@@ -168,7 +170,7 @@ static int ask_another_site(const void *named, struct s3_client *client,
     return tell(&n, "ask", known, &err);
 }
 
-static int send_object(const struct named *n, const struct meta_object *o,
+static int send_object(struct named *n, const struct meta_object *o,
                        struct err *err)
 {
     const struct link_transfer *t = n->transfer;
@@ -189,6 +191,7 @@ static int send_object(const struct named *n, const struct meta_object *o,
         return LINK_LATER;
     }
     rc = link_send_object(t, o, &n->naming, err);
+    n->is_stored = rc == 0;
     if (t->claims != NULL) {
         link_ring_end(&claim);
     }
@@ -309,6 +312,25 @@ static int send_changes(const struct named *n, bool weakened, struct err *err)
 
 /* ---- one change ---- */
 
+/* A site also answers with success about a version that it has removed, erased
+ * or never had. Returns LINK_SKIPPED unless it has this one. */
+static int confirm(const struct named *n, struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf answer = {};
+    const char *pairs[] = {REPLICA_SUBRESOURCE, "fate", NULL};
+    enum meta_fate fate;
+    int rc = request(n, pairs, NULL, 0, &answer, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (!link_fate_parse(answer.data, answer.len, &fate)) {
+        return err_set(err, ERR_CORRUPT,
+                       "the remote does not answer like a Godwit server");
+    }
+    return fate == META_FATE_PRESENT ? 0 : LINK_SKIPPED;
+}
+
 int link_site_send(const struct link_transfer *t, uint64_t site,
                    const struct meta_object *o, struct err *err)
 {
@@ -321,8 +343,15 @@ int link_site_send(const struct link_transfer *t, uint64_t site,
         rc = o->is_marker ? tell(&n, "marker", NULL, err)
                           : send_object(&n, o, err);
     }
-    return rc == 0 && !o->is_marker ? send_changes(&n, o->is_weakened, err)
-                                    : rc;
+    if (rc != 0 || o->is_marker) {
+        return rc;
+    }
+    rc = send_changes(&n, o->is_weakened, err);
+    /* A replica has no status, and in a group it may come by another site. */
+    if (rc != 0 || n.is_stored || o->is_replica || t->rules->options.group) {
+        return rc;
+    }
+    return confirm(&n, err);
 }
 
 int link_site_remove(const struct link_transfer *t,

@@ -222,6 +222,16 @@ static bool is_refused_for_locks(const struct link_transfer *t, int rc,
            link_locks_unsupported(t, err);
 }
 
+/* An expiry needs no rule for deletions, but the operator may have changed the
+ * link since it was queued. */
+static enum s3_cover cover_of_removal(const struct link_transfer *t)
+{
+    if (t->owed->is_expired && (t->rules->flags & LINK_DELETES_EXPIRED) == 0) {
+        return S3_COVER_NONE;
+    }
+    return s3_replication_covered(t->rules, t->owed->key, !t->owed->is_expired);
+}
+
 static int send_removal(const struct link_transfer *t, struct err *err)
 {
     const char *key = t->owed->key;
@@ -229,17 +239,17 @@ static int send_removal(const struct link_transfer *t, struct err *err)
     enum s3_cover hold = (owed & META_OWED_LIFTED) != 0
                              ? s3_replication_covered(t->rules, key, false)
                              : S3_COVER_NONE;
+    enum s3_cover cover = cover_of_removal(t);
     const struct link_removal what = {
         .lift = hold != S3_COVER_NONE,
-        .remove = s3_replication_removes(t->rules, key,
-                                         (owed & META_OWED_ERASED) != 0),
+        .remove = (owed & META_OWED_ERASED) != 0
+                      ? s3_replication_removes(t->rules, key, true)
+                      : cover == S3_COVER_ENABLED,
         .bypass = (owed & META_OWED_BYPASSED) != 0};
     uint64_t site;
     int rc;
 
-    if (!what.remove &&
-        (hold == S3_COVER_PAUSED ||
-         s3_replication_covered(t->rules, key, true) == S3_COVER_PAUSED)) {
+    if (!what.remove && (hold == S3_COVER_PAUSED || cover == S3_COVER_PAUSED)) {
         return LINK_PAUSED;
     }
     if (!what.remove && !what.lift) {
@@ -302,7 +312,7 @@ static int send_version(const struct link_transfer *t,
     return of_one_key(rc);
 }
 
-/* Sends @o with the locks of its rules if the destination can have them. One
+/* Sends @o with its locks if the destination can have them. One
  * that has refused them before is asked first, so that no object is uploaded
  * twice. */
 static int send_with_optional_locks(const struct link_transfer *t,
@@ -342,8 +352,9 @@ static int send_change(const struct link_transfer *t, struct err *err)
         return 0; /* it was removed meanwhile */
     }
     if (rc == 0) {
-        rc = link_locks_are_optional(&o) ? send_with_optional_locks(t, &o, err)
-                                         : send_version(t, &o, err);
+        rc = link_locks_are_optional(t, &o)
+                 ? send_with_optional_locks(t, &o, err)
+                 : send_version(t, &o, err);
     }
     meta_object_free(&o);
     return rc;

@@ -44,6 +44,8 @@ def set_rules(tmp_path):
 def link(pair, bucket, *flags):
     versioned(pair.root, bucket)
     pair.far.s3.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=True)
+    if "--both" in flags:
+        pair.here.cli("bucket", "set", bucket, "--object-lock", "on")
     pair.here.cli("link", "add", bucket, "dr", *flags)
 
 
@@ -71,7 +73,7 @@ def test_locks_begin_and_end_on_both_sides(pair, set_rules, bucket, flags):
     pair.root.s3.delete_object(Bucket=bucket, Key="b")
     settle(pair, bucket)
     said = set_rules(pair.here, bucket, HOLD, YEAR)
-    assert "Object Lock permanently" in said and "destination" not in said
+    assert ("Object Lock permanently" in said) == (not flags)
     new, own = put(pair.root, bucket, "new"), put(pair.root, bucket, "own", ObjectLockLegalHoldStatus="ON")
     settle(pair, bucket)
     for side in pair.root, pair.far:
@@ -123,7 +125,7 @@ def retain(caller, version, year):
     caller.s3.put_object_retention(**version, Retention=retention, BypassGovernanceRetention=True)
 
 
-def test_source_and_destination_each_end_only_their_own_lock(pair):
+def test_the_source_ends_only_its_own_lock_and_a_client_of_the_replica_ends_all(pair):
     link(pair, "apart")
     pair.here.cli("bucket", "set", "apart", "--object-lock", "on")
     first, second = put(pair.root, "apart", "first"), put(pair.root, "apart", "second")
@@ -132,15 +134,12 @@ def test_source_and_destination_each_end_only_their_own_lock(pair):
             hold(side, version, "ON")
             retain(side, version, year)
         settle(pair, "apart")
-    for side, version, year in (pair.root, first, 2100), (pair.far, second, 2099):
+    for side, version in (pair.root, first), (pair.far, second):
         hold(side, version, "OFF")
         retain(side, version, None)
-        settle(pair, "apart")
-        assert lock(pair.far, version) == (True, "GOVERNANCE")
-        assert pair.far.s3.head_object(**version)["ObjectLockRetainUntilDate"].year == year
-        hold(pair.far, version, "OFF")  # after a fail-over, nobody else could end the source's
-        retain(pair.far, version, None)
-        assert lock(pair.far, version) == (False, None)
+    settle(pair, "apart")
+    assert (lock(pair.far, first), lock(pair.far, second)) == ((True, "GOVERNANCE"), (False, None))
+    assert pair.far.s3.head_object(**first)["ObjectLockRetainUntilDate"].year == 2100
 
 
 @pytest.mark.parametrize("bucket, flags", [("unheard", []), ("unheard-both", ["--both"])])
@@ -205,22 +204,13 @@ def test_the_scan_reaches_the_end_of_a_long_bucket(pair, set_rules):
     assert lock(pair.far, last) == (False, "COMPLIANCE")
 
 
-def test_a_destination_without_object_lock_is_named(pair, set_rules):
-    versioned(pair.root, "plain")
-    versioned(pair.far, "plain")
-    pair.here.cli("link", "add", "plain", "dr")
-    assert set_rules(pair.here, "plain") == ""
-    assert "lacks Object Lock" in set_rules(pair.here, "plain", YEAR)
-    assert "permanently" not in set_rules(pair.here, "plain", YEAR, HOLD)
-
-
 def test_a_hold_reaches_the_other_site(set_rules, tmp_path):
     with Linked() as sites:
         sites.there.cli("site", "join", sites.here.endpoint, *keys_flags(sites.here, tmp_path))
         versioned(sites.root, "group")
         version = put(sites.root, "group", "old")
         eventually(lambda: sites.there.raw().request("HEAD", path="/group/old").status == 200)
-        assert "destination" not in set_rules(sites.here, "group", HOLD)
+        set_rules(sites.here, "group", HOLD)
         eventually(lambda: lock(sites.far, version)[0], timeout=60)
         set_rules(sites.here, "group")
         eventually(lambda: not lock(sites.far, version)[0], timeout=60)

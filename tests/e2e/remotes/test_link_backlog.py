@@ -22,6 +22,7 @@ each_remote = pytest.mark.parametrize("remote", ["godwit", "plain"])
 @pytest.fixture(scope="module")
 def ends():
     made = Ends("--lifecycle-interval", "200ms")
+    made.here.keep_expired_replicas()
     yield made
     made.close()
 

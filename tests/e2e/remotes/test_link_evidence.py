@@ -14,6 +14,7 @@ from rig.util import eventually
 @pytest.fixture(scope="module")
 def ends():
     made = Ends("--lifecycle-interval", "200ms")
+    made.here.keep_expired_replicas()
     yield made
     made.close()
 
@@ -133,6 +134,72 @@ def test_under_a_disabled_rule_only_confirmed_versions_expire(ends):
             set_rule(here, "Enabled")
         eventually(lambda: here.keys() == [], timeout=120)
         assert there.keys() == ["a"]
+
+
+@pytest.mark.parametrize("remote", ["godwit", "plain"])
+def test_a_policy_expires_replicas_and_uncovers_no_older_one(ends, remote):
+    """Only the remote has the older version of the first key."""
+    here, there = ends.new_bucket()
+    here.link(remote)
+    deleted = here.put("a", b"older")
+    for key in "a", "b", "b":
+        here.put(key)
+    here.drain()
+    here.s3.delete_object(**deleted)
+    apply_rule(here, retention={"maximum": "1s"})
+    eventually(lambda: here.keys() == here.keys("DeleteMarkers") == [], timeout=120)
+    here.drain()
+    assert [row["Size"] for row in there.rows()] == [len(b"older")]
+    assert there.keys("DeleteMarkers") == ["a"] and not there.rows()[0]["IsLatest"]
+
+
+def test_a_replica_that_the_link_keeps_can_be_erased_by_its_key(ends):
+    here, there = ends.new_bucket()
+    name = here.bucket["Bucket"]
+    here.link("godwit", "--no-expiry")
+    here.link("godwit", "--rate", "0")
+    here.put("ann")
+    apply_rule(here, retention={"maximum": "1s"})
+    eventually(lambda: here.keys() == here.keys("DeleteMarkers") == [], timeout=120)
+    here.cli("policy", "rm", name)
+    here.put("anna")
+    here.drain()
+    assert there.keys() == ["ann", "anna"]
+    assert b"exactly this key" in here.cli("erase", f"s3://{name}/an", check=False).stderr
+    here.erase(f"s3://{name}/ann")()
+    eventually(lambda: there.keys() == ["anna"], timeout=120)
+
+
+def test_a_link_without_a_choice_keeps_expired_replicas_and_asks(ends):
+    """The way back from a bucket with a maximum is like a link of an earlier release."""
+    def asks():
+        return b"link-keeps-expired" in here.cli("status", "--json", check=False).stdout
+
+    here, there = ends.new_bucket()
+    apply_rule(here, retention={"maximum": "1s"})
+    there.link("godwit", "--both")
+    there.put("original")
+    there.drain()
+    eventually(lambda: here.keys() == [] and asks(), timeout=120)
+    here.link("godwit")
+    assert (there.keys(), here.state()["expiry"]) == (["original"], False)
+    here.link("godwit", "--expiry")
+    there.put("later")
+    eventually(lambda: there.keys() == ["original"] and not asks(), timeout=120)
+
+
+def test_a_hold_is_not_confirmed_without_its_replica(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit")
+    version = here.put("a")
+    settle(here)
+    lose(there, there.rows()[0])
+    for status in "ON", "OFF", "ON":
+        here.s3.put_object_legal_hold(**version, LegalHold={"Status": status})
+        here.drain()
+        assert status_of(here, version) is None
+    assert check(here) == {"compared": 1, "sent": 1}
+    assert (status_of(here, version), there.head("a")["ObjectLockLegalHoldStatus"]) == ("COMPLETED", "ON")
 
 
 def test_a_check_that_cannot_mend_a_loss_ends_the_confirmation(ends):

@@ -1,12 +1,10 @@
-"""Goal: a replica has the lock, the hold and the kind of encryption of its source. Holds,
+"""Goal: a replica has the lock and the encryption of its source, or else its bucket's defaults. Holds,
 bypasses and erasures arrive in an order that works, and a receipt waits for the other
 site's backlog.
 
 Method: two stores, of which the second acts as a Godwit and as a plain S3 store.
 """
 import datetime
-import json
-import os
 import time
 
 import pytest
@@ -50,51 +48,44 @@ def settle(here, there):
         end.drain()
 
 
-def test_the_defaults_of_the_destination_change_no_replica(ends, tmp):
+def set_default_retention(end, mode):
+    end.s3.put_object_lock_configuration(**end.bucket, ObjectLockConfiguration={
+        "ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": mode, "Days": 9}}})
+
+
+@pytest.mark.parametrize("flags, default", [((), "COMPLIANCE"), (("--both",), None)], ids=["one-way", "two-way"])
+def test_a_replica_gets_the_defaults_for_what_it_lacks(ends, flags, default):
     here, there = ends.new_bucket()
-    here.cli("kms", "create", "near")
-    there.s3.put_object_lock_configuration(**there.bucket, ObjectLockConfiguration={
-        "ObjectLockEnabled": "Enabled",
-        "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 9}}})
+    set_default_retention(there, "COMPLIANCE")
     there.s3.put_bucket_encryption(**there.bucket, ServerSideEncryptionConfiguration={
         "Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]})
-    here.link("godwit")
-    kinds = {"bare": {}, "locked": {**governed(2099), "ObjectLockLegalHoldStatus": "ON"},
-             "s3": {"ServerSideEncryption": "AES256"},
-             "kms": {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "near"}}
-    for key, how in kinds.items():
+    here.link("godwit", *flags)
+    kinds = {"bare": ({}, default, "AES256"),
+             "locked": (governed(2099), "GOVERNANCE", "AES256"),
+             "kms": ({"ServerSideEncryption": "aws:kms"}, default, "aws:kms")}
+    for key, (how, *_) in kinds.items():
         here.put(key, **how)
         here.upload(key + "-parts", **how)
     here.drain()
-
-    def facts(end, key):
-        return {name: value for name, value in end.head(key).items()
-                if name.startswith(("ObjectLock", "ServerSideEncryption"))}
-
     for key in here.keys():
-        assert facts(there, key) == facts(here, key), key
-    there.put("own")
-    assert len(facts(there, "own")) == 3
+        head = there.head(key)
+        assert (head.get("ObjectLockMode"), head["ServerSideEncryption"]) == kinds[key.removesuffix("-parts")][1:], key
+        assert head["ETag"] == here.head(key)["ETag"]
+    here.cli("link", "check", here.bucket["Bucket"])
 
-    with open(os.path.join(tmp, "policy.json"), "w") as file:
-        json.dump({"version": 1, "bucket": there.bucket["Bucket"], "rules": [
-            {"name": "secret", "privacy": {"sealing": "at-rest"}}]}, file)
-    there.cli("policy", "apply", file.name)
-    here.put("required")
+
+def test_a_bypass_at_the_source_leaves_the_default_retention_of_the_destination(ends):
+    here, there = ends.new_bucket()
+    set_default_retention(there, "GOVERNANCE")
+    here.link("godwit")
+    version = here.put("k")
     here.drain()
-    assert facts(there, "required") == {"ServerSideEncryption": "AES256"}
-
-
-def test_only_who_may_replicate_escapes_the_default_encryption(ends):
-    _, there = ends.new_bucket()
-    name = there.bucket["Bucket"]
-    there.s3.put_bucket_encryption(**there.bucket, ServerSideEncryptionConfiguration={
-        "Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]})
-    there.s3.put_bucket_policy(**there.bucket, Policy=json.dumps({"Statement": [{
-        "Effect": "Deny", "Principal": "*", "Resource": f"arn:aws:s3:::{name}/*",
-        "Action": "s3:ReplicateObject"}]}))
-    assert there.server.raw().request("POST", name, "k", query={"uploads": ""}, headers={
-        "x-amz-godwit-replica": "5/2/3000"}).status == 403
+    default = retention_of(there, "k")
+    for number, expected in (2099, ("GOVERNANCE", year(2099))), (None, default):
+        retain(here, version, number, **BYPASS)
+        here.drain()
+        assert retention_of(there, "k") == expected
+    assert default[0] == "GOVERNANCE"
 
 
 @each_remote

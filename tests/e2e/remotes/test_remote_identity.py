@@ -174,6 +174,24 @@ def test_another_store_counts_once_it_is_accepted_and_gets_what_it_lacks(remote,
     assert b"the store that was replaced" in remote.cli("receipt", "verify", file.name).stdout
 
 
+def test_nothing_is_completed_until_a_check_has_filled_the_new_store(remote):
+    def claims():
+        return remote.state()["existing"], remote.here.s3.head_object(**remote.at, Key="first")["ReplicationStatus"]
+
+    remote.link()
+    remote.create(remote.other)
+    remote.cli("job", "pause", "link_checks")
+    try:
+        remote.cli("remote", "add", remote.name, "--url", f"http://127.0.0.1:{remote.there.port}")
+        assert claims() == ("done", "COMPLETED")
+        remote.cli("remote", "add", remote.name, "--url", f"http://127.0.0.1:{remote.other.port}")
+        assert claims() == ("walking", "PENDING")
+    finally:
+        remote.cli("job", "resume", "link_checks")
+    remote.await_backlog()
+    assert (claims(), remote.keys(remote.other)) == (("done", "COMPLETED"), ["first"])
+
+
 @pytest.mark.parametrize("how", ["accept", "url"])
 def test_a_late_contact_does_not_bring_back_the_marks_of_a_replaced_store(remote, how):
     def contact_with_news():
@@ -398,15 +416,6 @@ def test_a_move_keeps_what_a_restore_of_the_old_store_has_lost(remote, make_serv
     for key in "changed", "added":
         assert remote.here.s3.get_object(**remote.at, Key=key)["Body"].read() == b"newer"
     assert "the old store was restored" in remote.moved()["left_out"]
-
-
-def test_a_destination_without_object_lock_is_named(remote):
-    remote.add(remote.there)
-    remote.here.s3.create_bucket(**remote.at, ObjectLockEnabledForBucket=True)
-    remote.there.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
-    assert b"lacks Object Lock" in remote.cli("link", "add", remote.name, remote.name).stderr
-    remote.cli("link", "rm", remote.name)
-    assert b"Object Lock" not in remote.cli("link", "add", remote.name, remote.name + "/locked").stderr
 
 
 def test_a_site_that_does_not_answer_raises_an_alarm_though_no_object_is_owed(make_server):

@@ -57,6 +57,11 @@ class End:
         self.cli("link", "add", self.bucket["Bucket"], remote, *flags)
         self.drain()
 
+    def keep_expired_replicas(self):
+        """Holds for all rules that boto3 puts from now on."""
+        self.s3.meta.events.register("before-sign.s3.PutBucketReplication",
+                                     lambda request, **_: request.headers.add_header("x-godwit-expiry", "false"))
+
     def redirect(self, remote, target=None):
         """Leads the link elsewhere, and one way only. `link add` refuses that, but S3 allows it."""
         raw, name = self.server.raw(), self.bucket["Bucket"]

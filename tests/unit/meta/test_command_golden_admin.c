@@ -675,6 +675,15 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     COMMAND(out, ACCOUNT_TERMS, .name = bytes_of("name"), .epoch = 2);
     revision_add(out, 15, REVISION_OF(bytes_of("1")));
     sample();
+    COMMAND(out, EXPIRE, .bucket = bytes_of("bucket"), .time_ms = TIME);
+    command_add_more(out, 0, &(struct command_more){.with_replicas = true});
+    sample();
+    COMMAND(out, OBJECT_PUT, .bucket = bytes_of("bucket"),
+            .key = bytes_of("key"), .etag = bytes_of("etag"),
+            .content = command_content(&(struct meta_content){}),
+            .time_ms = TIME);
+    command_add_more(out, 0, &(struct command_more){.default_lock = true});
+    sample();
     assert_samples(GOLDEN);
 }
 

@@ -230,6 +230,32 @@ static void an_expiry_hides_no_later_write_of_another_site(void **state)
     base_close(&b);
 }
 
+static void only_an_expiry_with_replicas_queues_a_removal(void **state)
+{
+    (void)state;
+    for (int with_replicas = 0; with_replicas < 2; with_replicas++) {
+        struct command_expiry items[] = {
+            {BYTES("k"), META_VERSION_CURRENT, 200, 3, 0},
+            {BYTES("k"), 0, 200, 3, 0}};
+        struct base b;
+
+        begin(&b);
+        put_here(&b, "b", 200);
+        items[1].version = number(&b, "SELECT seq FROM version");
+        COMMAND(&b.command, EXPIRE, .bucket = bytes_of("b"),
+                .items = COMMAND_LIST(items, 2), .time_ms = 900);
+        command_add_more(
+            &b.command, 0,
+            &(struct command_more){.with_replicas = with_replicas});
+        assert_int_equal(go(&b), 0);
+        assert_int_equal(number(&b, "SELECT count(*) FROM owed"),
+                         with_replicas);
+        assert_int_equal(number(&b, "SELECT total(what >> 60) FROM owed"),
+                         with_replicas);
+        base_close(&b);
+    }
+}
+
 static int retain(struct base *b, enum meta_lock_mode lock, uint64_t until_ms)
 {
     struct command_more more = of_other(6, 100, 0);
@@ -822,6 +848,7 @@ int main(void)
         cmocka_unit_test(what_was_removed_never_arrives_again),
         cmocka_unit_test(removals_are_forgotten_after_a_week),
         cmocka_unit_test(an_expiry_hides_no_later_write_of_another_site),
+        cmocka_unit_test(only_an_expiry_with_replicas_queues_a_removal),
         cmocka_unit_test(another_site_cannot_weaken_a_retention),
         cmocka_unit_test(a_bucket_without_versions_takes_no_replica),
         cmocka_unit_test(it_waits_for_all_servers_to_know_it),

@@ -24,7 +24,8 @@ enum {
     ENDED = 128,
     OWED = 256,
     FAILED = 512,
-    COMBINATIONS = 1024,
+    REPLACED = 1024,
+    COMBINATIONS = 2048,
     ON = WANTED | SCANS,
     OFF = ON | DISABLED,
 };
@@ -35,6 +36,7 @@ static enum link_state state_of(unsigned bits)
                            .is_disabled = bits & DISABLED,
                            .rule_scans = bits & SCANS,
                            .is_older = bits & OLDER,
+                           .is_replaced = bits & REPLACED,
                            .is_unsent = bits & UNSENT,
                            .is_lacking = bits & LACKING,
                            .scan_runs = bits & RUNS,
@@ -72,6 +74,9 @@ static void each_case_has_its_state_status_and_expiry(void **state)
         {"disproved", ON | LACKING | ENDED, LINK_IS_LACKING, "FAILED", true},
         {"disproved, queued", ON | LACKING | OWED, LINK_IS_QUEUED, "PENDING",
          true},
+        {"replaced", WANTED | REPLACED, LINK_IS_UNSCANNED, "PENDING", true},
+        {"paused, replaced", OFF | ENDED | REPLACED, LINK_IS_SUSPENDED,
+         "PENDING", true},
         {"paused, refused", OFF | FAILED, LINK_IS_QUEUED, "PENDING", true},
         {"paused in a scan, old", OFF | OLDER, LINK_IS_SUSPENDED, "PENDING",
          true},
@@ -102,7 +107,7 @@ static void status_and_expiry_agree_for_all_facts(void **state)
     for (unsigned bits = 0; bits < COMBINATIONS; bits++) {
         const char *status = link_state_status(state_of(bits));
         bool completed = strcmp(status, "COMPLETED") == 0;
-        if ((bits & (OWED | FAILED | UNSENT | LACKING)) != 0) {
+        if ((bits & (OWED | FAILED | UNSENT | LACKING | REPLACED)) != 0) {
             assert_false(completed);
         }
         if ((bits & (OWED | FAILED)) != 0 || (*status != '\0' && !completed)) {
