@@ -3,11 +3,11 @@ import types
 
 from model import clients, costs
 from model.ledger import BUCKET, KEYS
-from model.machines import Server
+from model.machines import Server, succeeded
 from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for, wait_while_draining
 from model.subjects.health import follow_advice
 from model.subjects.objects import pick, write
-from model.subjects.remotes import KEEP_EVERYTHING, add_command, cut_off_remote, new_key
+from model.subjects.remotes import KEEP_EVERYTHING, LEAST, add_command, cut_off_remote, new_key
 
 SCOPE = Scope(requires="remotes", excused={
     "links with bucket=plain peer=garage peer=rclone": "A link needs versions at both ends.",
@@ -22,6 +22,10 @@ def is_connected(w):
 def make_destination(w):
     w.remotes.peer.make_bucket(BUCKET, w.setting["bucket"])
     w.links = types.SimpleNamespace(is_two_way=False)
+
+
+def status_of(w, version):
+    return w.store.request("HEAD", version.path, version.query).headers.get("x-amz-replication-status")
 
 
 def unfinished(store, bucket):
@@ -45,8 +49,7 @@ def link(w, removals, outage):
         w.copies["replica"] = w.remotes.peer
 
     need("replica" not in w.copies and not w.troubles)
-    has_locks = w.ledger.rules or any(map(w.ledger.is_locked, w.ledger.kept()))
-    need(w.setting["bucket"] == "locked" or not has_locks)  # the command warns of that
+    need(w.setting["bucket"] == "locked" or not succeeded(w.store.get(BUCKET, {"object-lock": ""})))  # else it is refused
     if outage == "midway":
         add()
         cut_off_remote(w, outage)
@@ -169,15 +172,57 @@ def erase_along_chain(w, replica):
     archive.stop()
 
 
-@step("remote accept", weight=0.3)
-def replace_destination(w):
+def need_plain_link_to_godwit(w):
     need(is_connected(w) and w.setting["bucket"] == "versioned" and w.setting["peer"] == "godwit")
     need(not w.links.is_two_way)
+
+
+def claim_nothing_early(w):
+    """The claims are read first, so the destination can only have gained since."""
+    completed = [version for version in w.ledger.kept() if status_of(w, version) == "COMPLETED"]
+    there = w.remotes.peer.contents(BUCKET)
+    if lacking := [version for version in completed if version.fingerprint not in there]:
+        raise Fault(Rule.TRUE, "a version is COMPLETED, but a new destination lacks it", lacking[0])
+
+
+@step("remote accept", weight=0.3)
+def replace_destination(w):
+    need_plain_link_to_godwit(w)
     w.remotes.peer.order(f"rb --force --versions s3://{BUCKET}")
     make_destination(w)
     write(w, KEYS[0], 100)
     follow_advice(w.store)
+    claim_nothing_early(w)
     w.store.order(f"link check {BUCKET} --force")
+
+
+@step("link rm", "link add", weight=0.3, wipe=("rb", "erase"))
+def link_to_recreated_bucket(w, wipe):
+    need_plain_link_to_godwit(w)
+    unlink(w)
+    if wipe == "erase":
+        w.remotes.peer.order(f"erase s3://{BUCKET} --recursive --wait")
+    w.remotes.peer.order(f"rb --force --versions s3://{BUCKET}")
+    make_destination(w)
+    w.store.order(f"link add {BUCKET} far")
+    w.copies["replica"] = w.remotes.peer
+    claim_nothing_early(w)
+
+
+@step("remote accept", weight=0.3)
+def replace_remote(w):
+    """An empty store takes the peer's place. Only a link can fill one again."""
+    need_plain_link_to_godwit(w)
+    need(not w.remotes.has_proxy and w.remotes.keys == w.remotes.peer.keys)
+    need({*LEAST, "backups", "failover"} & set(w.subjects) == {"links"})
+    w.remotes.peer.stop()
+    w.remotes.peer = w.copies["replica"] = Server(w.shell, w.ledger.name("peer"))
+    w.remotes.peer.start()
+    make_destination(w)
+    w.remotes.line.lead_to(w.remotes.peer.port)
+    w.shell.note(f"# Relay the port {w.remotes.line.port} to {w.remotes.peer.port}.")
+    w.store.order("remote accept far")
+    claim_nothing_early(w)
 
 
 @remember
@@ -216,7 +261,7 @@ def completed_means_replicated(w):
     there = w.remotes.peer.contents(BUCKET)
     keeps_all = w.setting["peer"] in KEEP_EVERYTHING and not w.remotes.accepts
     for version in w.ledger.kept():
-        status = w.store.request("HEAD", version.path, version.query).headers.get("x-amz-replication-status")
+        status = status_of(w, version)
         replica = there.get(version.fingerprint)
         held = version.held or "hold" in w.ledger.rules
         if not replica and (status == "COMPLETED" or keeps_all):

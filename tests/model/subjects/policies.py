@@ -1,9 +1,10 @@
 """The bucket's rules, from commands and from the file of `--apply`."""
 from model.ledger import BUCKET, KEYS, Fate
 from model.rules import Fault, Rule, Scope, begin, check, need, settings, step
-from model.subjects.links import await_link
+from model.subjects.links import await_link, is_connected, unlink
 from model.subjects.locks import send_hold
 from model.subjects.objects import pick
+from model.subjects.remotes import KEEP_EVERYTHING
 from model.world import Trouble
 
 SCOPE = Scope(settings={"start": ("plain", "apply")},
@@ -28,9 +29,13 @@ def write_file(w):
 
 @step("policy apply", changes=["policy {lock}"], weight=4, lock=tuple(LOCKS))
 def add_rule(w, lock):
-    said = w.store.order("policy apply " + w.shell.write("policy.json", document(w.ledger.rules | {lock}))).said
-    if "locked versions can fail" in said and w.setting["bucket"] != "locked" and w.copies.pop("replica", None):
-        w.store.order(f"link rm {BUCKET}")  # not every peer can enable Object Lock later
+    path = w.shell.write("policy.json", document(w.ledger.rules | {lock}))
+    if "replica" in w.copies and w.setting["bucket"] != "locked":
+        must_refuse = is_connected(w) and w.setting["peer"] in KEEP_EVERYTHING and not w.ledger.rules
+        if must_refuse and "lacks Object Lock" not in w.store.ask(f"policy dry-run {path}").said:
+            raise Fault(Rule.TRUE, "a lock is accepted for a link that cannot keep it", lock)
+        unlink(w)  # not every peer can enable Object Lock later
+    w.store.order(f"policy apply {path}")
     if lock not in locks_in_force(w):
         raise Fault(Rule.TRUE, "an applied rule is not in force", lock)
 
