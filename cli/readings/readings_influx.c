@@ -8,9 +8,11 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/json/json_tree.h"
+#include "base/text.h"
 #include "cli/readings/readings_rows.h"
 #include "cli/readings/readings_table.h"
 
+static const char TEXT_SUFFIX[] = "_text";
 constexpr uint64_t NS_PER_MS = 1'000'000;
 /* InfluxDB counts nanoseconds in 63 bits, which end in the year 2262. */
 constexpr uint64_t TIME_MAX_MS = INT64_MAX / NS_PER_MS - 1;
@@ -68,7 +70,7 @@ static void put_value(const struct json_node *value, struct buf *out)
     if (value->kind == JSON_NUMBER) {
         buf_str(out, value->text);
     } else if (value->kind == JSON_TRUE || value->kind == JSON_FALSE) {
-        buf_str(out, value->kind == JSON_TRUE ? "true" : "false");
+        buf_str(out, value->kind == JSON_TRUE ? "1" : "0");
     } else if (value->kind == JSON_STRING) {
         put_string(value->text, strlen(value->text), out);
     } else {
@@ -76,14 +78,25 @@ static void put_value(const struct json_node *value, struct buf *out)
     }
 }
 
-/* InfluxDB refuses a field that has no name, or is called "time". */
-static void put_field_name(const struct reading *r, const char *member,
-                           struct buf *out)
+static bool is_text(const struct json_node *value)
+{
+    return value->kind != JSON_NUMBER && value->kind != JSON_TRUE &&
+           value->kind != JSON_FALSE;
+}
+
+/* InfluxDB refuses a field that has no name, is called "time", or changes its
+ * type. VictoriaMetrics stores a text as the number 0. So only the names of
+ * texts end in TEXT_SUFFIX. */
+static void put_field_name(const struct reading *r,
+                           const struct reading_member *m, struct buf *out)
 {
     struct buf name = {};
 
-    buf_str(&name, member);
-    if (*member == '\0' || readings_table_reserves(member)) {
+    buf_str(&name, m->name);
+    if (is_text(m->value)) {
+        buf_str(&name, TEXT_SUFFIX);
+    } else if (*m->name == '\0' || readings_table_reserves(m->name) ||
+               text_ends(m->name, TEXT_SUFFIX)) {
         do {
             buf_char(&name, '_');
         } while (reading_has(r, (const char *)name.data));
@@ -103,7 +116,7 @@ void readings_influx_line(const struct reading *r, struct buf *out)
     for (size_t i = 0; i < r->count; i++) {
         if (has_value(r->members[i].value)) {
             buf_char(out, fields++ == 0 ? ' ' : ',');
-            put_field_name(r, r->members[i].name, out);
+            put_field_name(r, &r->members[i], out);
             buf_char(out, '=');
             put_value(r->members[i].value, out);
         }

@@ -104,13 +104,13 @@ def test_since_filters_and_the_line_protocol(fleet):
     d.flush()
     chosen = fleet.follow("--since", "1h", "--where", "room=hall")
     influx = fleet.follow("--since", "1h", "--format", "influx", "--flatten", name="influx")
-    send(d, 3, key="t/a%20b,c", room="hall", deep={"on": True}, text='say "x"\n', none=None)
+    send(d, 3, key="t/a%20b,c", room="hall", deep={"on": True}, a_text=4, a='say "x"\n', none=None)
     chosen.await_values(1, 3)
     assert sorted(chosen.values()) == [1, 3]
     eventually(lambda: len(influx.lines()) == 3, 60)
     line, = (line for line in influx.lines() if "n=3" in line)
-    assert re.fullmatch(re.escape(rf'readings,device={d.name},key=t/a\ b\,c n=3,room="hall",deep_on=true,'
-                                  r'text="say \"x\"\\n" ') + r"\d{19}\n", line)
+    assert re.fullmatch(re.escape(rf'readings,device={d.name},key=t/a\ b\,c n=3,room_text="hall",deep_on=1,'
+                                  r'a_text_=4,a_text="say \"x\"\\n" ') + r"\d{19}\n", line)
 
 
 def test_a_place_serves_one_follower_of_one_prefix(fleet):
