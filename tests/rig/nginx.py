@@ -1,12 +1,17 @@
 """nginx as it comes, for tests that have one in front of a store."""
 import contextlib
 import os
+import re
 import socket
 import subprocess
 
-from rig import parent_death
+import pytest
+
+from rig import ROOT, parent_death
 from rig.server import environment, free_port
 from rig.util import eventually, need
+
+STREAM_MODULE = "/usr/lib/nginx/modules/ngx_stream_module.so"
 
 
 @contextlib.contextmanager
@@ -28,11 +33,24 @@ def nginx(folder, store, listen="", more="", host="$http_host"):
 
 
 @contextlib.contextmanager
-def running(folder, http, port):
-    """Runs nginx with @http in its block "http", and waits until it answers at @port.
+def balancer(folder, port, servers):
+    """Passes TCP from @port to the three ports @servers, with the lines of BALANCER.md."""
+    if not os.path.exists(STREAM_MODULE):
+        pytest.skip("libnginx-mod-stream is not installed")
+    shown = re.search(r"upstream godwit .*\n.*", (ROOT / "docs/operate/BALANCER.md").read_text())[0]
+    shown = re.sub(r"10\.0\.0\.(\d):9000", lambda n: f"127.0.0.1:{servers[int(n[1]) - 1]}", shown)
+    shown = shown.replace("listen 9000", f"listen 127.0.0.1:{port}")
+    with running(str(folder), "", port, f"load_module {STREAM_MODULE}; stream {{ {shown} }}"):
+        yield
+
+
+@contextlib.contextmanager
+def running(folder, http, port, top=""):
+    """Runs nginx with @http in its block "http" and @top before that, and waits until it answers at @port.
     It is one process, so that none is left if the test is killed."""
     with open(f"{folder}/nginx.conf", "w") as file:
         file.write(f"""
+            {top}
             {"user root;" if os.getuid() == 0 else ""}
             daemon off; master_process off; pid {folder}/pid; error_log {folder}/error.log info;
             events {{}}

@@ -1,0 +1,39 @@
+"""Goal: following stays right behind a balancer, after a pause, and after a follower has given up.
+
+Method: real agents that gather for a day, and the real nginx with the lines of the manual.
+"""
+import itertools
+import json
+import subprocess
+import types
+from contextlib import ExitStack
+
+from rig.edge.following import Fleet, await_followed, fleet_of, send
+from rig.nginx import balancer, nginx
+from rig.ports import free_port
+from rig.s3.s3http import crc64nvme
+from rig.server import Server
+from rig.util import eventually
+from rig.wall_clock import WallClock
+
+
+def test_readings_come_live_through_nginx(tmp_path):
+    """The balancer's second server is down. One follower uses it, and the other a proxy that ends TLS."""
+    port, proxy_folder = free_port(), tmp_path / "proxy"
+    proxy_folder.mkdir()
+    with fleet_of(tmp_path) as fleet, nginx(proxy_folder, fleet.store) as proxy:
+        servers = fleet.store.port, free_port(), fleet.store.port
+        with balancer(tmp_path, port, servers):
+            d = fleet.device("--gateway", f"https://127.0.0.1:{port}")
+            followers = [fleet.follow(name=name, store=types.SimpleNamespace(endpoint=f"{name}://127.0.0.1:{at}"))
+                         for name, at in (("https", port), ("http", proxy))]
+            await_followed(d)
+            send(d, 1)
+            for follower in followers:
+                follower.await_values(1)
+        send(d, 2)
+        with balancer(tmp_path, port, servers):
+            for follower in followers:
+                follower.await_values(2)
+                assert follower.values() == [1, 2]
+        assert fleet.store.client().list_objects_v2(Bucket="sensors")["KeyCount"] == 0
