@@ -33,6 +33,10 @@ struct wire_reader;
 /* A follower joins no piece that a server has had for longer, so it need not
  * remember an object's lines for much longer either. */
 constexpr uint64_t LIVE_JOIN_MS = 10 * 60 * 1000;
+/* A followed device that has sent nothing for so long asks whether it is still
+ * followed. Only once it knows that it is not, does it give the next follower
+ * its waiting lines again. So servers keep its pieces until then. */
+constexpr uint64_t LIVE_QUIET_MS = 20'000;
 /* Stands for the number of a first line that an older agent has not told. */
 constexpr uint32_t LIVE_LINE_UNKNOWN = UINT32_MAX;
 

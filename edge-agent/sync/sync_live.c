@@ -30,7 +30,7 @@ struct sync_live {
     struct listen_plan plan;
     size_t gateway;
     bool is_active, is_followed;
-    uint64_t pieces_due_ms;
+    uint64_t pieces_due_ms, answered_ms;
     struct buf body;
 };
 
@@ -83,6 +83,7 @@ static void on_poll(void *arg, int code, const struct uplink_answer *a,
                      clock_elapsed_ms());
     if (outcome == LISTEN_NEWS) {
         l->is_followed = true;
+        l->answered_ms = clock_elapsed_ms();
         intake_live_rewind(l->sync->intake);
     } else if (outcome != LISTEN_NOTHING &&
                (outcome != LISTEN_CUT || was_probe)) {
@@ -102,6 +103,7 @@ static void on_pieces(void *arg, int code, const struct uplink_answer *a,
     CHECK(l->is_followed);
     buf_free(&l->body);
     l->is_followed = outcome == LISTEN_NEWS;
+    l->answered_ms = clock_elapsed_ms();
     if (outcome != LISTEN_NEWS && outcome != LISTEN_NOTHING) {
         listen_plan_note(&l->plan, outcome, 0, clock_elapsed_ms());
         l->gateway = (l->gateway + 1) % l->sync->gateway_count;
@@ -171,20 +173,29 @@ static bool add_piece(void *arg, const struct intake_what *what,
     return f->bytes < REQUEST_ENOUGH_BYTES;
 }
 
-static void start_pieces(struct sync_live *l)
+/* Without a piece, it may ask whether anybody still follows. */
+static void start_pieces(struct sync_live *l, uint64_t now_ms)
 {
     struct filling f = {.sync = l->sync, .writer = batch_writer_new()};
 
     intake_live_take(l->sync->intake, add_piece, &f);
     if (f.count > 0) {
         batch_finish(f.writer, 1, clock_real_ms(), &l->body);
-        l->pieces_due_ms = clock_elapsed_ms() + GAP_MS;
+        l->pieces_due_ms = now_ms + GAP_MS;
         send_request(l,
                      &(struct uplink_request){.method = "POST",
                                               .path = LIVE_PATH,
                                               .body = l->body.data,
                                               .body_len = l->body.len},
                      on_pieces);
+    } else if (now_ms >= l->answered_ms + LIVE_QUIET_MS) {
+        send_request(l,
+                     &(struct uplink_request){.method = "GET",
+                                              .path = LIVE_PATH "?wait=0"},
+                     on_pieces);
+    } else {
+        loop_timer_set(l->sync->loop, &l->timer,
+                       l->answered_ms + LIVE_QUIET_MS - now_ms);
     }
     batch_writer_free(f.writer);
 }
@@ -206,7 +217,7 @@ void sync_live_pump(struct sync_live *l)
     if (due > now) {
         loop_timer_set(s->loop, &l->timer, due - now);
     } else if (l->is_followed) {
-        start_pieces(l);
+        start_pieces(l, now);
     } else {
         start_poll(l);
     }

@@ -2,8 +2,9 @@
  *
  * It has a connection of its own. While nobody follows, a long poll waits there
  * for that to change. Otherwise each request carries the newest pieces, and its
- * answer says whether to go on. Nothing is sent again after a failure, because
- * the spool delivers every reading anyway.
+ * answer says whether to go on. A device without new pieces asks that now and
+ * then. Nothing is sent again after a failure, because the spool delivers every
+ * reading anyway.
  *
  * Threads: the agent's loop.
  */

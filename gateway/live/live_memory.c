@@ -14,10 +14,13 @@
 
 /* A prime, because devices' numbers have equal low bits. */
 constexpr size_t SLOTS = 4093;
+/* By then, a quiet device knows that nobody follows it. */
+constexpr uint64_t UNWANTED_MS = 2 * LIVE_QUIET_MS;
 
 struct entry {
     struct list_node in_order, in_slot;
     uint64_t sequence, added_ms;
+    uint64_t wanted_ms; /* when an interest was last seen to cover it */
     bool is_own;
     struct live_piece piece; /* It points into the bytes below. */
     size_t size;
@@ -206,7 +209,7 @@ void live_memory_add(struct live_memory *m, const struct live_piece *p,
     make_room(m, p);
     e = entry_new(p);
     e->sequence = ++m->sequence;
-    e->added_ms = now_ms;
+    e->added_ms = e->wanted_ms = now_ms;
     e->is_own = is_own;
     while (m->bytes + e->size > LIVE_BYTES_MAX) {
         drop(m, LIST_OF(m->entries.next, struct entry, in_order));
@@ -288,8 +291,11 @@ void live_memory_sweep(struct live_memory *m, uint64_t erasure, uint64_t now_ms)
         uint64_t age_max_ms =
             e->piece.kind == LIVE_PIECE ? READINGS_SPAN_MAX_MS : LIVE_JOIN_MS;
 
+        if (is_wanted(m, &e->piece, e->is_own)) {
+            e->wanted_ms = now_ms;
+        }
         if (age_of(e, now_ms) > age_max_ms || e->piece.erasure < erasure ||
-            !is_wanted(m, &e->piece, e->is_own)) {
+            now_ms > e->wanted_ms + UNWANTED_MS) {
             drop(m, e);
         }
     }

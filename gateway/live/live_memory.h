@@ -75,7 +75,7 @@ struct live_query {
 [[nodiscard]] size_t live_memory_bytes(const struct live_memory *m);
 
 /* Drops lapsed interests, and the pieces that are too old, that came before
- * @erasure, or that no interest covers. */
+ * @erasure, or that no interest has covered for a while. */
 void live_memory_sweep(struct live_memory *m, uint64_t erasure,
                        uint64_t now_ms);
 /* Gives the numbers of the devices that have pieces. The caller frees them. */

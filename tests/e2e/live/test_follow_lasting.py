@@ -37,3 +37,17 @@ def test_readings_come_live_through_nginx(tmp_path):
                 follower.await_values(2)
                 assert follower.values() == [1, 2]
         assert fleet.store.client().list_objects_v2(Bucket="sensors")["KeyCount"] == 0
+
+
+def test_a_quiet_device_notices_that_its_follower_has_gone(tmp_path):
+    """Otherwise it would not give its waiting readings to the next one. The restart ends the interest at once."""
+    with fleet_of(tmp_path) as fleet:
+        d = fleet.device()
+        follower = fleet.follow()
+        await_followed(d)
+        send(d, 1)
+        follower.await_values(1)
+        follower.stop()
+        fleet.store.restart()
+        eventually(lambda: d.status()["followed"] is False, 60, what="a device that is not followed")
+        assert json.loads(eventually(lambda: fleet.run("--latest").stdout, 60))["n"] == 1

@@ -105,6 +105,21 @@ static void it_keeps_only_what_somebody_follows(void **)
     live_memory_free(m);
 }
 
+static void a_piece_stays_until_its_quiet_device_asks_again(void **)
+{
+    const struct live_piece piece = piece_of(1, "k", 0);
+    struct live_memory *m = live_memory_new();
+
+    follow(m, LIVE_SELF, "");
+    live_memory_add(m, &piece, true, UNTIL - 1);
+    live_memory_sweep(m, 0, UNTIL + LIVE_QUIET_MS);
+    assert_false(live_memory_is_followed(m, "b", ""));
+    assert_pieces(m, all, UNTIL + LIVE_QUIET_MS, "0 ");
+    live_memory_sweep(m, 0, UNTIL + 2 * LIVE_QUIET_MS);
+    assert_int_equal(live_memory_bytes(m), 0);
+    live_memory_free(m);
+}
+
 static void it_stays_within_its_bounds(void **)
 {
     struct live_memory *m = live_memory_new();
@@ -207,6 +222,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_keeps_only_what_somebody_follows),
+        cmocka_unit_test(a_piece_stays_until_its_quiet_device_asks_again),
         cmocka_unit_test(it_stays_within_its_bounds),
         cmocka_unit_test(objects_erasures_and_revocations_clear_pieces),
         cmocka_unit_test(a_place_is_read_as_it_was_written),
