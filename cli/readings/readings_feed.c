@@ -220,10 +220,12 @@ static int list_page(struct run *run, struct err *err)
     }
     run->listing_took_ms += clock_mono_ms() - begun;
     run->has_changed |= p->pending.count > 0;
-    if (rc == 0 && (has_ended || p->pending.count > failed)) {
-        rc = fetch_pending(run, err);
+    /* Until they are fetched, the pending objects of a saved place may have
+     * lines that were given, and must be remembered. */
+    if (rc != 0 || (!has_ended && p->pending.count == failed)) {
+        return rc;
     }
-    if (rc != 0) {
+    if ((rc = fetch_pending(run, err)) != 0) {
         return rc;
     }
     /* A follower that catches up must not remember all that it has missed. */

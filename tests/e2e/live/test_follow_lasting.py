@@ -51,3 +51,31 @@ def test_a_quiet_device_notices_that_its_follower_has_gone(tmp_path):
         fleet.store.restart()
         eventually(lambda: d.status()["followed"] is False, 60, what="a device that is not followed")
         assert json.loads(eventually(lambda: fleet.run("--latest").stdout, 60))["n"] == 1
+
+
+def test_a_follower_that_met_unreadable_readings_goes_on_without_a_repeat(tmp_path):
+    """Two objects are old enough to be forgotten. They lie in the first partition, so the page after theirs is empty."""
+    def put(n, body):
+        names = (f"d/t/2020010{n}T000000Z-{number:010}.jsonl" for number in itertools.count())
+        key = next(name for name in names if crc64nvme(f"sensors/{name}".encode()) % 3 == 0)
+        store.client().put_object(Bucket="sensors", Key=key, Body=body)
+
+    def sealed(n):
+        return subprocess.run(["age", "-r", fleet.recipient], input=b'{"n": %d}' % n, capture_output=True, check=True).stdout
+
+    clock, data = WallClock(str(tmp_path)), tmp_path / "store"
+    clock.set(-600)
+    store = Server(str(data), ["--tls", "auto", "--partitions", "3"], clock.env(), tls_ca=f"{data}/identity/ca.crt")
+    with ExitStack() as stack:
+        stack.callback(store.close)
+        fleet = Fleet(stack, store, tmp_path)
+        put(1, sealed(1))
+        put(2, sealed(2)[:-1])
+        clock.set(600)
+        follower = fleet.follow("--since", "2019-01-01")
+        assert "--skip-unreadable" in follower.await_end()
+        follower.flags += ("--skip-unreadable",)
+        follower.start()
+        put(3, sealed(3))
+        follower.await_values(3)
+        assert follower.values() == [1, 3]
