@@ -37,6 +37,9 @@ constexpr uint64_t LIVE_JOIN_MS = 10 * 60 * 1000;
  * followed. Only once it knows that it is not, does it give the next follower
  * its waiting lines again. So servers keep its pieces until then. */
 constexpr uint64_t LIVE_QUIET_MS = 20'000;
+/* Servers keep twice as many pieces of a device. So after these, it sends a
+ * *recap*, which has the newest line of each key again. */
+constexpr unsigned LIVE_RECAP_PIECES = 8;
 /* Stands for the number of a first line that an older agent has not told. */
 constexpr uint32_t LIVE_LINE_UNKNOWN = UINT32_MAX;
 

@@ -64,6 +64,8 @@ struct group {
     struct start first, unwritten;
     /* Followers may get the lines between these two (intake_live.h). */
     struct start untaken, uncommitted;
+    struct start recap;          /* where its last recap began */
+    size_t ever_taken;           /* bytes */
     struct list_node waiters;    /* for the readings not yet written */
     uint64_t write_ms, close_ms; /* deadlines, monotonic */
     uint8_t lane;                /* 0: it has no pieces */
@@ -80,7 +82,8 @@ struct gather {
     /* A ring of the latest marks, each with its group's number above it. */
     uint64_t marks[INTAKE_MARKS_MAX];
     uint64_t mark_count;
-    size_t live_turn; /* the group whose lines are taken next */
+    size_t live_turn;    /* the group whose lines are taken next */
+    unsigned new_pieces; /* since the last recap */
 };
 
 /* ---- lines ---- */
@@ -718,6 +721,10 @@ static bool give_piece(struct gather *g, struct group *group,
     bool has_room = true;
 
     CHECK(group->keep_rule < 0);
+    if (group->untaken.at > group->ever_taken) {
+        group->ever_taken = group->untaken.at;
+        g->new_pieces++;
+    }
     if (from.at == group->untaken.at) {
         return true;
     }
@@ -732,10 +739,63 @@ static bool give_piece(struct gather *g, struct group *group,
     return has_room;
 }
 
+/* Returns true if a later line that followers may get has the key of @line. */
+static bool is_outdated(const struct group *group, struct start line)
+{
+    static const char member[] = "\",\"key\":\"";
+    const char *text = (const char *)group->text.data;
+    size_t next = next_line(group, line).at, len = strlen(member);
+    const char *key = memmem(text + line.at, next - line.at, member, len);
+
+    CHECK(key != nullptr);
+    while (key[len] != '"') {
+        len += key[len] == '\\' ? 2 : 1;
+    }
+    return memmem(text + next, group->uncommitted.at - next, key, len + 1) !=
+           nullptr;
+}
+
+/* Makes the group's next piece begin early enough for the newest line of each
+ * key, as far as one piece can. */
+static void recap(struct group *group)
+{
+    size_t end = group->uncommitted.at;
+
+    while (group->recap.at < end &&
+           (end - group->recap.at > INTAKE_LIVE_PIECE_MAX ||
+            is_outdated(group, group->recap))) {
+        group->recap = next_line(group, group->recap);
+    }
+    if (group->recap.at < group->untaken.at) {
+        group->untaken = group->recap;
+    }
+}
+
+/* A recap waits for a new line, whose piece it then shares. That of many groups
+ * would displace the new pieces at the servers. */
+static bool is_recap_due(const struct gather *g)
+{
+    unsigned groups = 0;
+    bool has_news = false;
+
+    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+        groups += g->groups[i].uncommitted.at > 0;
+        has_news |= g->groups[i].ever_taken < g->groups[i].uncommitted.at;
+    }
+    return has_news && g->new_pieces >= LIVE_RECAP_PIECES &&
+           groups <= LIVE_RECAP_PIECES / 2;
+}
+
 void intake_live_take(struct intake *in, intake_live_fn *fn, void *arg)
 {
     struct gather *g = in->gather;
 
+    if (is_recap_due(g)) {
+        g->new_pieces = 0;
+        for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+            recap(&g->groups[i]);
+        }
+    }
     for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
         struct group *group = &g->groups[g->live_turn++ % GATHER_GROUPS_MAX];
 

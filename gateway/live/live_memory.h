@@ -16,7 +16,7 @@ struct live_memory;
 
 /* An agent sends at most ten requests a second, so a follower can be over a
  * second late before it misses a piece. */
-constexpr size_t LIVE_DEVICE_PIECES_MAX = 16;
+constexpr size_t LIVE_DEVICE_PIECES_MAX = 2 * LIVE_RECAP_PIECES;
 /* It holds those of about 8,000 devices. Beyond it, the oldest give way. */
 constexpr size_t LIVE_BYTES_MAX = 64 << 20;
 /* Each piece is compared with all of them. */

@@ -53,6 +53,18 @@ def test_a_quiet_device_notices_that_its_follower_has_gone(tmp_path):
         assert json.loads(eventually(lambda: fleet.run("--latest").stdout, 60))["n"] == 1
 
 
+def test_the_latest_readings_have_more_keys_than_a_server_keeps_pieces(tmp_path):
+    with fleet_of(tmp_path) as fleet:
+        d = fleet.device()
+        follower = fleet.follow()
+        await_followed(d)
+        for n in range(20):
+            send(d, n, key=f"t/sensor{n}")
+            follower.await_values(n)
+        assert [json.loads(line)["n"] for line in fleet.run("--latest").stdout.splitlines()] == list(range(20))
+        assert follower.values() == list(range(20))
+
+
 def test_a_follower_that_met_unreadable_readings_goes_on_without_a_repeat(tmp_path):
     """Two objects are old enough to be forgotten. They lie in the first partition, so the page after theirs is empty."""
     def put(n, body):
