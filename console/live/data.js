@@ -93,7 +93,8 @@ export async function extended(state, earlier, now) {
   const since = starts.length > 0 ? Math.max(whole.since, Math.min(...starts)) : whole.since;
   const until = state.until ?? now + AHEAD_MS;
   if (since >= until) return earlier;
-  const points = Math.ceil(POINTS * (until - since) / (whole.until - whole.since)) + OVERLAP;
+  const step = 2 * (whole.until - whole.since) / POINTS; // It has a lowest and a highest point.
+  const points = Math.ceil(2 * (until - since) / step) + OVERLAP;
   const recent = await query(state, { since, until, points, archive: false },
     quickly());
   const lines = new Map(earlier.map((line) => [nameOf(line), line]));
@@ -109,7 +110,7 @@ export async function extended(state, earlier, now) {
     const end = before.at(-1)?.time ?? -1;
     const later = line.points.filter((p) => p.time > end);
     // Without a common stretch, nothing shows that the two are joined.
-    const gap = before.length > 0 && later.length === line.points.length
+    const gap = before.length > 0 && first.time > end + step
       ? [{ time: end + 1, value: null }] : [];
     lines.set(nameOf(line), { ...line, points: [...before, ...gap, ...later] });
   }

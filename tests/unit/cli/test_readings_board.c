@@ -112,8 +112,9 @@ static void many_topics_get_their_series_when_they_recur(void **)
     for (uint64_t n = 400; n < 600; n++) {
         add(&b, (struct sent){.key = DECIMAL(n / 2), .n = n});
     }
+    add(&b, (struct sent){.key = "once", .n = 600});
     assert_int_equal(b.devices[0]->key_count, READINGS_DEVICE_KEYS_MAX);
-    assert_string_equal(b.devices[0]->keys[0].name, "44");
+    assert_string_equal(b.devices[0]->keys[1].name, "45");
     assert_non_null(strstr(b.bound, "256 keys"));
     readings_board_clear(&b);
 }
