@@ -75,7 +75,7 @@ function emptyWords(state, fleet) {
 
 export class Fleet {
   #search = h("input", { type: "search", name: "search", "aria-label": "Search", autocomplete: "off",
-    placeholder: "Search devices, keys and members",
+    placeholder: "Search", title: "Finds devices, keys, members and texts",
     oninput: () => amend({ search: this.#search.value, offset: 0 }) });
   #kinds = h("nav", { class: "segments", "aria-label": "Devices to list" });
   #list = h("ul", { class: "devices" });

@@ -31,7 +31,7 @@ def test_the_page(tmp_path):
         page = Browser(served.url)
         fleet.stack.callback(page.close)
         page.driver.get(served.url)
-        page.sees("11", ".figures")
+        page.sees("11", ".figures tbody b")
         await_followed(live)
         send(live, 4242)
         page.sees("4,242", ".devices")
