@@ -83,6 +83,10 @@ bool readings_measure_of(const struct reading *r, size_t index,
     const struct json_node *value = r->members[index].value;
     bool is_string = value->kind == JSON_STRING;
 
+    /* A heartbeat has only its time, and needs a series to fall silent. */
+    if (value == r->own_time && r->count > 1) {
+        return false;
+    }
     if (value->kind == JSON_NULL ||
         (record != nullptr &&
          !names_have(STRINGS("v", "vb", "vs", "vd", "s"), name))) {

@@ -41,7 +41,8 @@ struct reading {
     const struct reading_origin *origin;
     const char *device; /* or NULL */
     const char *key;
-    const struct json_node *value; /* its content, if that is JSON */
+    const struct json_node *value;    /* its content, if that is JSON */
+    const struct json_node *own_time; /* the part of it that gave time_ms */
     bool left_out; /* its line stands for a content that was too large */
     struct reading_member *members;
     size_t count;

@@ -279,9 +279,12 @@ int readings_shape_apply(const struct readings_shape *s,
     if (s->senml && is_pack(r->value)) {
         return pass_records(s, r, untimed, sink, arg, err);
     }
-    if (s->time != NULL &&
-        !take_time(find_member(r->value, s->time), &timed.time_ms)) {
-        (*untimed)++;
+    if (s->time != NULL) {
+        timed.own_time = find_member(r->value, s->time);
+        if (!take_time(timed.own_time, &timed.time_ms)) {
+            timed.own_time = nullptr;
+            (*untimed)++;
+        }
     }
     return pass_on(s, &timed, sink, arg, err);
 }

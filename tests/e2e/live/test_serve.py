@@ -61,6 +61,15 @@ def test_a_chart_joins_the_archive_and_the_live_readings(tmp_path, seal, has_nam
         assert not os.path.exists(os.path.join(fleet.folder, "state"))
 
 
+def test_a_time_is_a_value_only_where_it_stands_alone(fleet):
+    d = fleet.device()
+    give(d, "t/beat", {"at": START})
+    give(d, "t/hall", {"at": START, "c": 21})
+    give(d, "t/odd", {"at": "noon", "c": 22})
+    d.flush()
+    assert sorted(map(str, Served(fleet, "--time", "at").values().values())) == [str(START), "21", "22", "noon"]
+
+
 def test_senml_records_and_odd_names_reach_prometheus(fleet):
     odd = 'a"b\\c\n} 1\nup'
     d = fleet.device()
