@@ -45,7 +45,7 @@
     X(DEVICES, beta, "from a device to its owner",                             \
       "godwit-edge, edge, readings, identity, seal, open, proxy",              \
       "EDGE.md, SENSOR.md, CAMERA.md, FLEET.md, SETTINGS.md, SOURCES.md, "     \
-      "GATHER.md, LIVE.md")                                                    \
+      "GATHER.md, LIVE.md, CHART.md")                                          \
     X(PRIVACY, beta, "retention, residency, erasure and the audit log",        \
       "policy, erase, receipt, audit",                                         \
       "POLICY.md, ERASE.md, SUBJECT.md, AUDIT.md")                             \

@@ -821,6 +821,27 @@ def test_sync(machines, serve):
     assert m.sh("godwit cat s3://photos/a.jpg") == "1\n"
 
 
+def test_from_mqtt_to_a_chart_and_an_alert(machines):
+    chart = "curl -s 'http://127.0.0.1:9071/query?device=oven&member=temperature'"
+    script = docs.pasted("CHART.md").replace(
+        "echo 90", f"until {chart} > cool && grep -q value cool; do sleep 0.1; done\necho 90").replace(
+        CLEAN_UP, f"{chart} > hot; curl -s http://127.0.0.1:9072/api/v1/alerts > alerts\n"
+        f"grep -rlF temperature S S.log E > leaks\n{CLEAN_UP}")
+    need("mosquitto")
+    m = machines()
+    m.sh(f"mkdir bare; ln -s {ROOT}/packaging .; "
+         f"ln -s {' '.join(map(need, ('mosquitto_pub', 'prometheus', 'curl', *BARE)))} bare")
+    out = m.sh("exec 2>&1\n" + script, timeout=600)
+    assert "NOT FOUND" not in out and re.search(r"^temperature of oven is 9\d, which is above its limit$", out, re.M), out
+    tens = [{point["value"] // 10 for point in json.loads(m.sh(f"cat {name}"))["points"] if point["value"]}
+            for name in ("cool", "hot")]
+    assert tens == [{6}, {6, 9}]
+    assert ("GodwitReadingAboveLimit", "firing") in [
+        (alert["labels"]["alertname"], alert["state"]) for alert in json.loads(m.sh("cat alerts"))["data"]["alerts"]]
+    assert out.count(".jsonl\n") == 1, out  # Only the listing after the flush has an object.
+    assert m.sh("cat leaks; ls").split() == ["alerts", "bare", "build", "cool", "hot", "leaks", "packaging"]
+
+
 def test_from_a_camera_to_playback(machines):
     script = docs.pasted("CAMERA.md")
     need("ffmpeg")
