@@ -571,7 +571,7 @@ docs: ## the manual as a searchable site, in build/site/
 	@echo "To read it at http://127.0.0.1:8000, run: python3 -m http.server -b 127.0.0.1 -d build/site"
 
 .PHONY: demo
-demo: deps duckdb ## a cluster, a device, SQL, losses, retention and erasure: narrated, all real
+demo: deps duckdb ## a cluster, a device, SQL, a live chart, losses, retention and erasure: narrated, all real
 	$(Q)$(MAKE) --no-print-directory $(JOBS) all
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit GODWIT_EDGE=$(CURDIR)/$(B)/godwit-edge \
 	    $(PYTHON) tests/demo.py

@@ -1,8 +1,8 @@
 """What Godwit is for, in some ninety seconds: `make demo`.
 
 A data folder that is lost, three servers, a device, a cable that is pulled,
-sealed readings that answer a query, a server that is killed, an object that
-nobody may delete and one that nobody can ever read again. Nothing is staged:
+sealed readings that answer a query and move a chart, a server that is killed, an
+object that nobody may delete and one that nobody can ever read again. Nothing is staged:
 each line after "$" is a command that runs then and there, and the demonstration
 ends with an error where one does not do what is said of it.
 
@@ -101,8 +101,7 @@ class Demo:
         with open(self.folder / f"{name}.log", "ab") as log:
             self.processes[name] = subprocess.Popen(
                 shlex.split(command), cwd=self.folder, env=self.env,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                executable=str(self.folder / "bin" / command.split()[0]))
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def kill(self, name):
         process = self.processes.pop(name)
@@ -262,7 +261,8 @@ def no_link(d):
 
 def a_question(d):
     d.chapter("From a sensor to SQL, while the cluster never holds the key")
-    d.run("echo '{\"gather\": [{\"prefix\": \"temp/\"}]}' | godwit edge policy dev42 --set -")
+    d.run("echo '{\"gather\": [{\"prefix\": \"temp/\", \"wait\": \"1h\"}]}' | "
+          "godwit edge policy dev42 --set -")
     d.until("the device gathers its readings", lambda: json.loads(d.ask(
         "godwit-edge flush --data E >&2; godwit-edge status --json --data E"))["policy_version"])
     d.run("for i in $(seq 11 30); do echo \"{\\\"celsius\\\": $i}\" | "
@@ -276,6 +276,35 @@ def a_question(d):
     answer = d.run("duckdb -c \"SELECT device, key, count(*), avg(celsius) "
                    "FROM 'day/*.parquet' GROUP BY ALL\"")
     d.expect("20.5" in answer, "the mean is that of the readings")
+
+
+def charted(d):
+    """The points of the page's chart."""
+    answer = d.ask(f"curl -fsS '{d.site}/query?device=dev42&member=celsius&since=5m'")
+    return json.loads(answer)["points"] if answer else []
+
+
+def the_chart_moves(d):
+    now = datetime.datetime.now(datetime.UTC)
+    d.until("the chart has a new point", lambda: any(
+        datetime.datetime.fromisoformat(point["time"]) > now for point in charted(d)))
+
+
+def a_live_chart(d):
+    d.chapter("The same readings, live on the owner's screen")
+    port = free_port()
+    d.site = f"http://127.0.0.1:{port}"
+    d.page = f"{d.site}/#device=dev42&member=celsius&period=1m"
+    objects = d.ask("godwit ls --recursive s3://sensors/dev42/temp/")
+    d.start("page", f"godwit readings s3://sensors/ --identity owner.key --serve {port}")
+    d.until("the chart has the stored readings", lambda: charted(d))
+    d.expect("<title>Live readings" in d.ask(f"curl -fsS --compressed {d.site}"), "the page is served")
+    d.start("sensor", "bash -c 'c=30; while sleep 0.5; do c=$((c + RANDOM % 3 - 1)); "
+            f"echo \"{{\\\"celsius\\\": $c}}\" | curl -fsS -T - {d.local}/temp/hall; done'")
+    the_chart_moves(d)
+    d.expect(d.run("godwit ls --recursive s3://sensors/dev42/temp/") == objects, "no object is new")
+    d.say("The servers pass each sealed reading on, and store no further object.")
+    d.say(f"Open {d.page} to watch it while the rest goes on.")
 
 
 def a_dead_server(d):
@@ -359,6 +388,7 @@ def at_last(d):
                 json.loads(d.ask("godwit erase ls --json"))["erasures"]))
     d.run("godwit erase ls")
     d.run("godwit audit verify --data A")
+    the_chart_moves(d)
 
 
 def main():
@@ -375,11 +405,14 @@ def main():
     status = 1
     try:
         for part in (a_lost_data_folder, a_cluster, a_device, no_link, a_question,
-                     a_dead_server, retention, erasure, at_last):
+                     a_live_chart, a_dead_server, retention, erasure, at_last):
             part(d)
         print(paint("1;32", f"\nAll of it happened, in "
                     f"{time.monotonic() - since:.0f} seconds."))
         status = 0
+        if sys.stdin.isatty():
+            print(f"The chart goes on at {d.page} until you press Enter.", flush=True)
+            sys.stdin.readline()
     except Failed as failure:
         print(paint("1;31", f"demo: {failure}"), file=sys.stderr)
     except KeyboardInterrupt:

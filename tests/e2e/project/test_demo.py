@@ -21,6 +21,7 @@ def test_the_demonstration():
     assert result.returncode == 0, result.stdout
     for shown in ("The drives alone brought it back", "votes",
                   "150 versions of 150 objects", "wrote 20 readings",
+                  "Open http://127.0.0.1:", "the chart has a new point",
                   "A third of its shards are gone; it reads, byte for byte",
                   "AccessDenied", "Keys destroyed: 1",
                   "are intact", "All of it happened"):
