@@ -13,9 +13,9 @@ import pytest
 from rig import counts
 from rig.edge import edge_device
 from rig.edge import seal_reference
+from rig.server import GODWIT
 from rig.util import eventually
 
-GODWIT = os.environ["GODWIT"]
 EDGE = os.environ.get("GODWIT_EDGE") or os.path.join(
     os.path.dirname(GODWIT), "godwit-edge")
 
@@ -197,12 +197,12 @@ class Device(Agent):
     count = 0
 
     def __init__(self, folder, store, *flags, seal="end-to-end",
-                 rights=()):
+                 rights=(), name=None):
         self.seal = seal
         self.rights = rights
         Device.count += 1
         self.store = store
-        self.name = f"dev{Device.count}"
+        self.name = name or f"dev{Device.count}"
         self.owner = os.path.join(str(folder), "owner.key")
         self.identity = self.owner
         out = subprocess.run([GODWIT, "identity", "create", "--output",

@@ -76,12 +76,12 @@ class Fleet:
         self.count = 0
         store.client().create_bucket(Bucket="sensors")
 
-    def device(self, *flags, rights=(), policy=POLICY, store=None):
+    def device(self, *flags, rights=(), policy=POLICY, store=None, name=None):
         self.count += 1
         folder = os.path.join(self.folder, f"device{self.count}")
         os.mkdir(folder)
         to = [] if self.seal == "cluster" else ["--recipient", self.recipient]
-        d = edge_agent.Device(folder, store or self.store, *flags, seal=self.seal, rights=[*to, *rights])
+        d = edge_agent.Device(folder, store or self.store, *flags, seal=self.seal, rights=[*to, *rights], name=name)
         self.stack.callback(d.kill)
         give(d, policy)
         return d
