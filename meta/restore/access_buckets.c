@@ -6,12 +6,14 @@
 #include "base/array.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "meta/apply/apply_step.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/owners.h"
 #include "meta/restore/survivor.h"
 #include "meta/restore/tally.h"
 #include "meta/tables/users/command_user.h"
+#include "policy/acl.h"
 #include "policy/restored_policy.h"
 
 struct former_owner {
@@ -24,6 +26,7 @@ struct work {
     struct survivor *heir; /* or null */
     uint64_t source_as_of_ms;
     bool is_site, revives;
+    struct access_readers *readers; /* null if it revives */
     struct tally closed, disowned, ruled;
     struct err *err;
 };
@@ -183,10 +186,62 @@ static int take_shared_rules(struct work *w, struct bucket *b)
     return query_close(&q);
 }
 
+static bool is_public_acl(const struct buf *stored)
+{
+    struct acl acl = {};
+    const bool is_public =
+        stored->len > 0 &&
+        acl_decode(stored->data, stored->len, &acl, nullptr) == 0 &&
+        acl_is_public(&acl);
+
+    acl_free(&acl);
+    return is_public;
+}
+
+static bool may_expose(enum meta_config_kind kind, const struct values *v)
+{
+    const char *then = text_of(&v->then), *now = text_of(&v->now);
+
+    if (kind == META_CONFIG_STORE_POLICY) {
+        return !restored_policy_same_privacy(then, now);
+    }
+    return strcmp(then, now) != 0 ||
+           (kind == META_CONFIG_POLICY && restored_policy_is_public(now)) ||
+           (kind == META_CONFIG_ACL && is_public_acl(&v->now));
+}
+
+/* Call it while the bucket still has the backup's settings. */
+static int note_readers(struct access_readers *r, struct bucket *b)
+{
+    static const enum meta_config_kind kinds[] = {
+        META_CONFIG_POLICY, META_CONFIG_ACL, META_CONFIG_OWNERSHIP,
+        META_CONFIG_PUBLIC_ACCESS, META_CONFIG_STORE_POLICY};
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        [[gnu::cleanup(values_free)]] struct values v = {};
+        const int rc = values_read(b, kinds[i], &v);
+        if (rc != 0) {
+            return rc;
+        }
+        if (may_expose(kinds[i], &v)) {
+            CHECK(r->bucket_count == 0 ||
+                  strcmp(r->buckets[r->bucket_count - 1], name_of(b)) < 0);
+            r->buckets =
+                array_grow(r->buckets, r->bucket_count, sizeof *r->buckets);
+            r->buckets[r->bucket_count++] = mem_strdup(name_of(b));
+            break;
+        }
+    }
+    return 0;
+}
+
 static int take_access(struct work *w, struct bucket *b)
 {
-    int rc = take_settings(b);
+    int rc = note_readers(w->readers, b);
 
+    if (rc == 0) {
+        rc = take_settings(b);
+    }
     if (rc == 0 && w->is_site) {
         rc = take_shared_rules(w, b);
     }
@@ -389,6 +444,7 @@ int access_buckets_take(struct access_buckets *b, struct err *err)
     struct work w = {.source = b->source,
                      .made = b->made,
                      .is_site = b->is_site,
+                     .readers = b->readers,
                      .err = err};
     struct tally returned = {};
     struct survivor heir = {};
@@ -403,6 +459,16 @@ int access_buckets_take(struct access_buckets *b, struct err *err)
         rc = for_each(&w, SQL(BUCKETS " ORDER BY +name"), settle);
     }
     survivor_close(&heir);
+    if (rc == 0) {
+        rc = sql_has(
+            &b->made->db, err, &b->readers->go_by_tags,
+            SQL("SELECT 1 FROM (SELECT policy FROM user"
+                " UNION ALL SELECT policy FROM user_group"
+                " UNION ALL SELECT value FROM bucket_config WHERE kind = ?1)"
+                " WHERE instr(lower(CAST(policy AS TEXT)), "
+                "'existingobjecttag')",
+                U64(META_CONFIG_POLICY)));
+    }
     for (size_t i = 0; i < b->owner_count && rc == 0; i++) {
         rc = settle_owner(&w, &b->owners[i], &returned);
     }

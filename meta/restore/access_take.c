@@ -7,11 +7,13 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "crypto/root_key.h"
 #include "meta/apply/apply_step.h"
 #include "meta/restore/access_buckets.h"
+#include "meta/restore/access_outlets.h"
 #include "meta/restore/access_source.h"
 #include "meta/restore/losses.h"
 #include "meta/restore/meta_rebuild.h"
@@ -29,7 +31,7 @@ constexpr size_t TABLES = sizeof tables / sizeof tables[0];
 
 /* The first partitions of the source and of the new catalogue. */
 struct pair {
-    const struct access_task *task;
+    struct access_task *task;
     struct survivor source, made;
     struct err *err;
 };
@@ -47,8 +49,9 @@ static bool is_table_readable(struct survivor *s, const char *table)
 
 bool access_is_readable(struct survivor *s)
 {
-    static const char *const others[] = {"bucket", "bucket_config",
-                                         "master_key", "site_item"};
+    static const char *const others[] = {
+        "bucket",    "bucket_config", "master_key",  "site_item",  "remote",
+        "remote_ca", "event_target",  "event_users", "audit_state"};
     bool readable = true;
 
     for (size_t i = 0; i < TABLES; i++) {
@@ -175,7 +178,8 @@ static bool keeps_access(const struct access_task *task)
 static int report_differences(struct pair *p)
 {
     struct buf lines = {};
-    int rc = losses_compare_access(&p->source.db, &p->made.db, &lines, p->err);
+    int rc = losses_compare_access(&p->source.db, &p->made.db, &lines,
+                                   &p->task->has_other_readers, p->err);
 
     if (rc == 0 && lines.len > 0) {
         buf_printf(p->task->report,
@@ -191,7 +195,7 @@ static int report_differences(struct pair *p)
     return rc;
 }
 
-int access_take_keys(const struct access_task *task, bool *has_later_root,
+int access_take_keys(struct access_task *task, bool *has_later_root,
                      struct err *err)
 {
     struct pair p = {.task = task, .err = err};
@@ -303,7 +307,7 @@ static int end_enrolments(struct pair *p)
 }
 
 /* These columns are access too. A remote or a target that only the backup has
- * returns for root alone. */
+ * is for root alone, if it returns. */
 static int take_columns(struct pair *p)
 {
     static const char *const steps[][2] = {
@@ -319,7 +323,9 @@ static int take_columns(struct pair *p)
          "INSERT OR REPLACE INTO event_users SELECT name, ?2 FROM event_target"
          " WHERE name = ?1"},
         {"SELECT 0, name, disabled FROM master_key",
-         "UPDATE master_key SET disabled = ?2 WHERE name = ?1"}};
+         "UPDATE master_key SET disabled = ?2 WHERE name = ?1"},
+        {"SELECT 0, level, hash_keys, keep FROM audit_state",
+         "UPDATE audit_state SET level = ?1, hash_keys = ?2, keep = ?3"}};
     int rc = 0;
 
     for (size_t i = 0; i < sizeof steps / sizeof steps[0] && rc == 0; i++) {
@@ -402,11 +408,12 @@ static int revive(struct pair *p)
     return rc == 0 ? grant_all(p, true) : rc;
 }
 
-static int take_first(struct pair *p)
+static int take_first(struct pair *p, struct access_readers *readers)
 {
     struct access_buckets buckets = {.source = &p->source,
                                      .heir = p->task->source->heir,
                                      .made = &p->made,
+                                     .readers = readers,
                                      .report = p->task->report};
     int rc = access_buckets_note_owners(&buckets, p->err);
 
@@ -427,7 +434,7 @@ static int take_first(struct pair *p)
     return rc;
 }
 
-int access_take(const struct access_task *task, struct err *err)
+int access_take(struct access_task *task, struct err *err)
 {
     struct pair p = {.task = task, .err = err};
 
@@ -441,14 +448,23 @@ int access_take(const struct access_task *task, struct err *err)
         return 0;
     }
     CHECK(strcmp(task->source->dir, task->made) != 0);
+    const unsigned partitions = task->rebuild->partitions;
+    struct access_readers readers = {.differ_everywhere =
+                                         task->has_other_readers};
     int rc = pair_open(&p);
     if (rc == 0) {
-        rc = keeps_access(task) ? take_first(&p) : revive(&p);
+        rc = keeps_access(task) ? take_first(&p, &readers) : revive(&p);
     }
     rc = pair_close(&p, rc);
-    if (rc != 0 || !keeps_access(task)) {
-        return rc;
+    if (rc == 0 && keeps_access(task)) {
+        rc = access_outlets_take(task->source, task->made, partitions,
+                                 task->report, err);
     }
-    return access_versions_take(task->source, task->made,
-                                task->rebuild->partitions, task->report, err);
+    if (rc == 0 && keeps_access(task)) {
+        rc = access_versions_take(task->source, task->made, partitions,
+                                  &readers, task->report, err);
+    }
+    task->exposes = readers.get_versions;
+    names_free(readers.buckets, readers.bucket_count);
+    return rc;
 }

@@ -2,7 +2,8 @@
  * (access_source.h).
  *
  * Users, keys, groups, providers, sign-outs, devices, codes and tokens are
- * whole tables, and are copied as such. access_buckets.h has the rest.
+ * whole tables, and are copied as such. access_buckets.h and
+ * access_outlets.h have the rest.
  *
  * Threads: one.
  */
@@ -20,6 +21,10 @@ struct access_task {
     const struct access_source *source;
     const char *made;   /* the folder of the new catalogue */
     struct buf *report; /* gets lines for the operator */
+    /* Output: versions return to readers whom the operator must accept first.
+     */
+    bool exposes;
+    bool has_other_readers; /* private */
 };
 
 /* Returns true if those tables can be read in the first partition @s. */
@@ -28,11 +33,11 @@ struct access_task {
 /* Reports how the access of the two catalogues differs, and takes the source's
  * master keys, which encrypt its secrets. Sets *@has_later_root if the root key
  * changes with them. Call it before locks are carried over. */
-[[nodiscard]] int access_take_keys(const struct access_task *task,
+[[nodiscard]] int access_take_keys(struct access_task *task,
                                    bool *has_later_root, struct err *err);
 /* Takes all else, after the locks. With --revive-users it takes nothing, and
  * outdates the source's revocations instead, which a site refuses with
  * ERR_PRECONDITION. */
-[[nodiscard]] int access_take(const struct access_task *task, struct err *err);
+[[nodiscard]] int access_take(struct access_task *task, struct err *err);
 
 #endif

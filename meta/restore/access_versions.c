@@ -1,4 +1,4 @@
-/* The ACLs of restored versions (access_buckets.h). */
+/* The ACLs and the readers of restored versions (access_buckets.h). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,20 +9,41 @@
 #include "meta/db/stage.h"
 #include "meta/restore/access_buckets.h"
 #include "meta/restore/access_source.h"
+#include "meta/restore/losses.h"
 #include "meta/restore/survivor.h"
 #include "meta/restore/tally.h"
+#include "meta/tables/objects/version_name.h"
 #include "policy/acl.h"
 
 /* It can be only the first attribute (store/documents/s3_attrs.h). */
 #define ACL_ATTRIBUTE "godwit-acl"
 
-enum { BUCKET_NAME, BUCKET, KEY, SEQ, MODIFIED, ATTRS }; /* of a version */
+/* The columns of a version. */
+enum {
+    BUCKET_NAME,
+    BUCKET,
+    KEY,
+    SEQ,
+    MODIFIED,
+    ATTRS,
+    TAGS,
+    FLAGS,
+    NAME,
+    IS_CURRENT
+};
+
+/* What another catalogue has of a version. */
+struct later {
+    struct buf attrs;
+    bool is_current, has_other_tags;
+};
 
 struct work {
+    const struct access_readers *readers;
     struct survivor made, source, heir; /* one partition of each */
     bool has_source, has_heir;
     uint64_t source_as_of_ms;
-    struct tally changed, closed;
+    struct tally changed, closed, exposed;
     struct err *err;
 };
 
@@ -45,23 +66,26 @@ static struct command_bytes split(struct command_bytes attrs,
     return acl;
 }
 
-/* Appends the attributes of the version @row in @db to @out. Returns false if
- * they are missing or cannot be read; the version is then made private. */
-static bool find(struct meta_db *db, sqlite3_stmt *row, struct buf *out)
+/* Looks for the version @row in @db. Returns false if
+ * it is missing or cannot be read; the version is then made private. */
+static bool find(struct meta_db *db, sqlite3_stmt *row, struct later *out)
 {
 #define SAME_VERSION                                                       \
     " WHERE bucket = (SELECT id FROM bucket WHERE name = ?1) AND key = ?2" \
     " AND seq = ?3 AND modified = ?4"
     struct query q = sql_open(
         db, nullptr,
-        SQL("SELECT attrs FROM version" SAME_VERSION
-            " UNION ALL SELECT attrs FROM history" SAME_VERSION,
+        SQL("SELECT attrs, true, tags FROM version" SAME_VERSION
+            " UNION ALL SELECT attrs, false, tags FROM history" SAME_VERSION,
             TEXT(column_bytes(row, BUCKET_NAME)), BLOB(column_bytes(row, KEY)),
             U64(column_u64(row, SEQ)), U64(column_u64(row, MODIFIED))));
     const bool found = query_next(&q);
 
     if (found) {
-        column_append(q.row, 0, out);
+        column_append(q.row, 0, &out->attrs);
+        out->is_current = column_u64(q.row, 1) != 0;
+        out->has_other_tags =
+            !bytes_same(column_bytes(q.row, 2), column_bytes(row, TAGS));
     }
     query_close(&q);
     return found;
@@ -114,48 +138,99 @@ static int write_acl(struct work *w, sqlite3_stmt *row,
     return rc;
 }
 
+static void add_path(struct tally *t, sqlite3_stmt *row)
+{
+    char *path = mem_printf("%s/%s", sqlite3_column_text(row, BUCKET_NAME),
+                            sqlite3_column_text(row, KEY));
+
+    tally_add(t, path);
+    free(path);
+}
+
+static int compare_names(const void *name, const void *listed)
+{
+    return strcmp(name, *(char *const *)listed);
+}
+
+static bool has_other_readers(const struct access_readers *r,
+                              const char *bucket)
+{
+    return r->differ_everywhere ||
+           (r->bucket_count > 0 &&
+            bsearch(bucket, r->buckets, r->bucket_count, sizeof *r->buckets,
+                    compare_names) != nullptr);
+}
+
+/* @now is null if the source lacks the version. A version also returns if the
+ * source has it only behind a later one. */
+static bool is_exposed(struct work *w, sqlite3_stmt *row,
+                       const struct later *now)
+{
+    const uint64_t flags = column_u64(row, FLAGS);
+    const bool returns = now == nullptr ||
+                         (column_u64(row, IS_CURRENT) != 0 && !now->is_current);
+
+    if (now != nullptr && now->has_other_tags && w->readers->go_by_tags) {
+        return true;
+    }
+    if (!returns || (flags & VERSION_IS_MARKER) != 0 ||
+        !has_other_readers(
+            w->readers, (const char *)sqlite3_column_text(row, BUCKET_NAME))) {
+        return false;
+    }
+    const struct ledger_id id = ledger_id_of_version(
+        column_bytes(row, BUCKET_NAME), column_bytes(row, KEY),
+        version_name_in_row(flags, column_u64(row, SEQ), column_u64(row, NAME)),
+        column_u64(row, MODIFIED));
+    return !w->has_source || !losses_was_erased(&w->source.db, id);
+}
+
 static int settle(struct work *w, sqlite3_stmt *row)
 {
     const struct command_bytes attrs = column_bytes(row, ATTRS);
     struct command_bytes rest, ignored, now;
     const struct command_bytes then = split(attrs, &rest);
-    struct buf later = {};
+    struct later later = {};
     int rc = 0;
 
+    const bool is_in_source = w->has_source && find(&w->source.db, row, &later);
+    if (is_exposed(w, row, is_in_source ? &later : nullptr)) {
+        add_path(&w->exposed, row);
+    }
     const bool is_known =
-        (w->has_source && find(&w->source.db, row, &later)) ||
+        is_in_source ||
         (w->has_heir && column_u64(row, MODIFIED) > w->source_as_of_ms &&
          find(&w->heir.db, row, &later));
     if (is_known) {
-        now = split(bytes_of_buf(&later), &ignored);
+        now = split(bytes_of_buf(&later.attrs), &ignored);
     } else {
-        make_private(then, &later);
-        now = bytes_of_buf(&later);
+        make_private(then, &later.attrs);
+        now = bytes_of_buf(&later.attrs);
     }
     if (!bytes_same(then, now)) {
-        char *name = mem_printf("%s/%s", sqlite3_column_text(row, BUCKET_NAME),
-                                sqlite3_column_text(row, KEY));
-        /* A deleted version may have been erased, so its key is not shown. */
-        tally_add(is_known ? &w->changed : &w->closed,
-                  is_known ? name : nullptr);
-        free(name);
-        rc = write_acl(w, row, attrs.len > 0 ? attrs : bytes_of_buf(&later),
-                       now, rest);
+        if (is_known) {
+            add_path(&w->changed, row);
+        } else { /* it may have been erased, so its key is not shown */
+            tally_add(&w->closed, nullptr);
+        }
+        rc = write_acl(w, row,
+                       attrs.len > 0 ? attrs : bytes_of_buf(&later.attrs), now,
+                       rest);
     }
-    buf_free(&later);
+    buf_free(&later.attrs);
     return rc;
 }
 
 static int settle_all(struct work *w)
 {
-#define VERSIONS(table)                                            \
-    "SELECT b.name, bucket, key, seq, modified, attrs FROM " table \
-    " v"                                                           \
-    " JOIN bucket b ON b.id = v.bucket"
+#define VERSIONS(table, is_current)                                     \
+    "SELECT b.name, bucket, key, seq, modified, attrs, tags, v.flags, " \
+    "v.name, " is_current " FROM " table " v JOIN bucket b ON b.id = v.bucket"
     /* SQLite may show a changed row again, which then has nothing to change. */
     struct query q =
         sql_open(&w->made.db, w->err,
-                 SQL(VERSIONS("version") " UNION ALL " VERSIONS("history")));
+                 SQL(VERSIONS("version", "true") " UNION ALL " VERSIONS(
+                     "history", "false")));
 
     while (query_next(&q)) {
         q.status = settle(w, q.row);
@@ -189,10 +264,12 @@ static int take_partition(struct work *w, const struct access_source *source,
 }
 
 int access_versions_take(const struct access_source *source, const char *made,
-                         unsigned partitions, struct buf *report,
-                         struct err *err)
+                         unsigned partitions, struct access_readers *readers,
+                         struct buf *report, struct err *err)
 {
-    struct work w = {.err = err};
+    struct work w = {.readers = readers,
+                     .exposed.names_max = TALLY_NAMES_OF_ACCESS,
+                     .err = err};
     int rc = 0;
 
     CHECK(source->dir != nullptr);
@@ -202,6 +279,17 @@ int access_versions_take(const struct access_source *source, const char *made,
     }
     tally_print(&w.changed, "Versions that keep a later ACL", report);
     tally_print(&w.closed, "Versions that come back private", report);
+    tally_print(&w.exposed,
+                "Versions that return, and may be readable by the public or by "
+                "new readers",
+                report);
+    readers->get_versions = w.exposed.count > 0;
+    if (readers->get_versions) {
+        buf_str(report,
+                "So only root is admitted until you resume. Before that, move "
+                "or delete those versions that must stay private.\n");
+    }
+    tally_free(&w.exposed);
     tally_free(&w.changed);
     tally_free(&w.closed);
     return rc;

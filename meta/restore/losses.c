@@ -9,9 +9,6 @@
 #include "meta/tables/erasures/ledger_id.h"
 #include "policy/store_policy.h"
 
-/* An operator must be able to find a bad grant among the differences. */
-constexpr uint64_t ACCESS_NAMES_MAX = 1000;
-
 /* Runs @select in one catalogue, and counts the rows for which @probe finds a
  * row in the other (survivor_join). The first column is the name to show, or
  * NULL. */
@@ -64,6 +61,10 @@ struct loss_kind {
      "SELECT " key ", " key ", json_array(" columns ") FROM " table,      \
      "SELECT 1 FROM " table " WHERE " key " = ?1 AND json_array(" columns \
      ") <> ?2"}
+#define AUDIT_SETTINGS                                                      \
+    "SELECT NULL, level, hash_keys, keep FROM audit_state",                 \
+        "SELECT 1 FROM audit_state WHERE (level, hash_keys, keep) <> (?1, " \
+        "?2, ?3)"
 #define NO_BUCKET NONE("bucket WHERE name = ?1 AND id = ?2")
 
 /* test_losses.c changes every table and column of the schema, and fails unless
@@ -96,10 +97,7 @@ static const struct loss_kind kinds[] = {
      "SELECT subject, * FROM limits",
      NONE("limits WHERE (subject, bytes, objects, warn, requests, upload,"
           " download) = (?1, ?2, ?3, ?4, ?5, ?6, ?7)")},
-    {"audit settings that are as before", OF_NEWER, false,
-     "SELECT NULL, level, hash_keys, keep FROM audit_state",
-     "SELECT 1 FROM audit_state WHERE (level, hash_keys, keep) <> (?1, ?2, "
-     "?3)"},
+    {"audit settings that are as before", OF_NEWER, false, AUDIT_SETTINGS},
     {"buckets that get their old policy, lock or other settings back", OF_NEWER,
      false, "SELECT name, name, " SETTINGS " FROM bucket b",
      "SELECT 1 FROM bucket b WHERE name = ?1 AND ?2 IS NOT " SETTINGS},
@@ -206,13 +204,12 @@ static const struct loss_kind kinds[] = {
                                      " k WHERE kind BETWEEN 3 AND 6"  \
                                      " ORDER BY name, kind"
 
-static const struct loss_kind access_kinds[] = {
+/* These can change who may read an object in any bucket. */
+static const struct loss_kind reader_kinds[] = {
     DIFFERING("users, roles and policies",
               "user LEFT JOIN account_terms USING (name)",
               "name NOT GLOB '*/provider:*'", "name", "name",
               "hex(policy), ifnull(kind, 0), ifnull(epoch, 0)"),
-    DIFFERING("access keys", "access_key LEFT JOIN key_terms USING (id)",
-              "true", "id", "id", "user, secret, hex(terms)"),
     DIFFERING("groups", "user_group", "true", "name", "name", "hex(policy)"),
     ONLY(OF_NEWER, "memberships that only the newer state has", MEMBERS, "name",
          "name"),
@@ -220,14 +217,19 @@ static const struct loss_kind access_kinds[] = {
          "name"),
     DIFFERING("identity providers", "user", IS_PROVIDER, PROVIDER_LABEL, "name",
               "hex(policy)"),
-    DIFFERING("records of people and sign-outs", "user",
-              "name GLOB '*/provider:*' AND NOT " IS_PROVIDER, "NULL", "name",
-              "hex(policy)"),
     DIFFERING("devices", "device", "true", "name", "name",
               "number, state, hex(policy), hex(settings), hex(code),"
               " hex(fingerprint)"),
     DIFFERING("groups of devices", "device_group", "true", "name", "name",
               "hex(defaults), hex(policy), hex(code), uses"),
+};
+
+static const struct loss_kind access_kinds[] = {
+    DIFFERING("access keys", "access_key LEFT JOIN key_terms USING (id)",
+              "true", "id", "id", "user, secret, hex(terms)"),
+    DIFFERING("records of people and sign-outs", "user",
+              "name GLOB '*/provider:*' AND NOT " IS_PROVIDER, "NULL", "name",
+              "hex(policy)"),
     DIFFERING("join tokens", "token", "true", "NULL", "hash", "uses"),
     {"access settings of buckets that have changed", OF_NEWER, false,
      ACCESS_SETTINGS,
@@ -238,6 +240,11 @@ static const struct loss_kind access_kinds[] = {
     CHANGED("master keys that were disabled or enabled",
             "(SELECT DISTINCT name, disabled FROM master_key)", "name",
             "disabled"),
+    CHANGED("remotes that have another address or access key", "remote", "name",
+            "url, access_key"),
+    CHANGED("event targets that have another address", "event_target", "name",
+            "url"),
+    {"audit settings that have changed", OF_NEWER, false, AUDIT_SETTINGS},
 };
 
 _Static_assert(sizeof kinds / sizeof kinds[0] == LOSS_KINDS, "a sum for each");
@@ -293,6 +300,17 @@ static void add_without_data(void *arg, enum unreadable_cause cause,
     tally_add(cause == UNREADABLE_SHARDS_MOVED ? &l->moved : &l->freed, name);
 }
 
+bool losses_was_erased(struct meta_db *newer, struct ledger_id id)
+{
+    struct query q = sql_open(newer, NULL,
+                              SQL("SELECT 1 FROM ledger WHERE id = ?1",
+                                  BLOB_OF(id.bytes, sizeof id.bytes)));
+    const bool erased = query_next(&q);
+
+    query_close(&q);
+    return erased;
+}
+
 /* Counts a version unless it is erased again before anybody can list it. */
 static bool add_unless_erased(void *arg, sqlite3_stmt *row)
 {
@@ -303,12 +321,8 @@ static bool add_unless_erased(void *arg, sqlite3_stmt *row)
         version_name_in_row(column_u64(row, FLAGS), column_u64(row, SEQ),
                             column_u64(row, NAME)),
         column_u64(row, MODIFIED));
-    struct query q = sql_open(s->newer, NULL,
-                              SQL("SELECT 1 FROM ledger WHERE id = ?1",
-                                  BLOB_OF(id.bytes, sizeof id.bytes)));
-    bool erased = query_next(&q);
+    const bool erased = losses_was_erased(s->newer, id);
 
-    query_close(&q);
     if (!erased && s->status == 0) {
         s->status = unreadable_check_deleted(
             &s->all->unreadable, s->newer, s->backup, column_u64(row, BODY),
@@ -388,16 +402,15 @@ static void print_sum(const char *what, const struct tally *t, struct buf *out)
     tally_print(t, what, out);
 }
 
-int losses_compare_access(struct meta_db *newer, struct meta_db *backup,
-                          struct buf *out, struct err *err)
+static int compare(const struct loss_kind *list, size_t count,
+                   struct meta_db *newer, struct meta_db *backup,
+                   struct buf *out, struct err *err)
 {
     int rc = 0;
 
-    stage_begin("comparing the access");
-    for (size_t i = 0;
-         i < sizeof access_kinds / sizeof access_kinds[0] && rc == 0; i++) {
-        const struct loss_kind *k = &access_kinds[i];
-        struct tally tally = {.names_max = ACCESS_NAMES_MAX};
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        const struct loss_kind *k = &list[i];
+        struct tally tally = {.names_max = TALLY_NAMES_OF_ACCESS};
         rc = survivor_join(k->rows == OF_NEWER ? newer : backup, k->select,
                            k->rows == OF_NEWER ? backup : newer, k->probe,
                            add_row, &(struct sum){.tally = &tally}, err);
@@ -405,6 +418,23 @@ int losses_compare_access(struct meta_db *newer, struct meta_db *backup,
         tally_free(&tally);
     }
     return rc;
+}
+
+int losses_compare_access(struct meta_db *newer, struct meta_db *backup,
+                          struct buf *out, bool *has_other_readers,
+                          struct err *err)
+{
+    const size_t before = out->len;
+
+    stage_begin("comparing the access");
+    const int rc =
+        compare(reader_kinds, sizeof reader_kinds / sizeof reader_kinds[0],
+                newer, backup, out, err);
+    *has_other_readers = out->len > before;
+    return rc == 0 ? compare(access_kinds,
+                             sizeof access_kinds / sizeof access_kinds[0],
+                             newer, backup, out, err)
+                   : rc;
 }
 
 bool losses_print(const struct losses *l, struct buf *out)

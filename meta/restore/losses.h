@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "meta/restore/tally.h"
 #include "meta/restore/unreadable.h"
+#include "meta/tables/erasures/ledger_id.h"
 
 struct err;
 struct meta_db;
@@ -42,8 +43,13 @@ bool losses_print(const struct losses *l, struct buf *out);
 void losses_free(struct losses *l);
 
 /* Appends an indented line for each way in which the access of two first
- * partitions differs. */
+ * partitions differs. *@has_other_readers tells whether users, groups,
+ * providers or devices do. */
 int losses_compare_access(struct meta_db *newer, struct meta_db *backup,
-                          struct buf *out, struct err *err);
+                          struct buf *out, bool *has_other_readers,
+                          struct err *err);
+/* Returns true if the ledger of @newer is known to have the version @id. */
+[[nodiscard]] bool losses_was_erased(struct meta_db *newer,
+                                     struct ledger_id id);
 
 #endif

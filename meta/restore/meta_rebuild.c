@@ -589,7 +589,8 @@ static int carry_over(const struct meta_rebuild *r, struct making *m,
                       struct survey *s, struct going_back *g, struct err *err)
 {
     [[gnu::cleanup(access_source_free)]] struct access_source source;
-    const struct access_task task = {r, &source, s->made, &s->report};
+    struct access_task task = {
+        .rebuild = r, .source = &source, .made = s->made, .report = &s->report};
     int rc = access_source_choose(r, s->made, s->newest, &source, err);
 
     if (rc != 0 ||
@@ -600,8 +601,8 @@ static int carry_over(const struct meta_rebuild *r, struct making *m,
         return rc;
     }
     m->has_later = g->kept.added > 0;
-    m->access = source.origin;
     rc = access_take(&task, err);
+    m->access = task.exposes ? ACCESS_IS_UNPROVEN : source.origin;
     return rc == 0 ? owners_settle(s->made, r->partitions, &s->report, err)
                    : rc;
 }

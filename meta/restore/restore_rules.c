@@ -38,7 +38,7 @@ static const struct restore_rule rules[CHANGE_KINDS] = {
                        {UNDONE, UNDONE, UNDONE, UNDONE}},
     [CHANGE_SETTING] =
         {"Settings that this table does not name elsewhere, such as lifecycle "
-         "rules, remotes, event targets and limits",
+         "rules, limits, and new remotes and event targets",
          {UNDONE, UNDONE, UNDONE, UNDONE}},
     [CHANGE_FETCH] = {"Requests for recordings that devices keep, and the "
                       "cancellations of those requests",

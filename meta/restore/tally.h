@@ -9,6 +9,9 @@
 
 #include "base/buf.h"
 
+/* An operator must be able to find a bad grant among the names. */
+constexpr uint64_t TALLY_NAMES_OF_ACCESS = 1000;
+
 /* It starts zeroed. */
 struct tally {
     uint64_t count;

@@ -4,6 +4,7 @@ program of the next format built beside this one (Makefile); a history of
 clients at all gateways, judged by linear.py; and clients behind what a load
 balancer does, who may see no error at all."""
 import os
+import subprocess
 import time
 
 import pytest
@@ -65,6 +66,37 @@ def test_an_upgrade_that_nobody_notices(note):
         third.program = NEXT
         third.start()
         c.settle()
+
+
+def test_a_restore_that_admits_only_root_shuts_out_earlier_programs():
+    """The previous release would admit everybody."""
+    def anonymous(member):
+        return member.raw().request("GET", "site", "leaked", sign=False).status
+
+    with Cluster(2) as c:
+        first, second = c.members
+        backup = f"{c.folder}/backup"
+        first.raw().request("PUT", "site")
+        first.raw().put("site", "leaked", b"x")
+        first.cli("bucket", "set", "site", "--public-read", "on")
+        first.cli("catalogue", "backup", "--output", backup)
+        first.raw().request("DELETE", "site", "leaked")
+        second.stop()
+        first.stop()
+        for command in ([NEXT, "catalogue", "restore", "--data", first.data, "--from", backup, "--force"],
+                        [second.program, "catalogue", "rejoin", "--data", second.data, "--yes"]):
+            subprocess.run(command, check=True, capture_output=True)
+        first.program = NEXT
+        first.start()
+        second.may_end = True
+        second.spawn()
+        assert second.ended() != 0
+        assert "have a newer Godwit by now" in second.log()
+        second.program = NEXT
+        second.start()
+        assert [anonymous(member) for member in c.members] == [503, 503]
+        eventually(lambda: first.cli("catalogue", "resume", "--yes").returncode == 0, timeout=90)
+        eventually(lambda: anonymous(second) == 200)
 
 
 def test_an_answer_is_whole_when_its_server_stops():

@@ -1,5 +1,7 @@
 /* meta_access_origin.h: the record that a restore has given the catalogue an
- * access that may be outdated. It counts until the operator resumes.
+ * access that may be outdated, or may
+ * not be meant for the versions that have returned. It counts until the
+ * operator resumes.
  *
  * Threads: any.
  */

@@ -293,7 +293,7 @@ def test_it_names_the_rights_that_differ(tmp):
                           "--dry-run").stdout
     for line in ("policies that have changed: 1 (col)", "  devices that have changed: 1 (dev)",
                  "groups of devices that have changed: 1 (cams)", "whose users have changed: 1 (hook)",
-                 "limits that are lost or as before: 1", "audit settings that are as before",
+                 "limits that are lost or as before: 1", "audit settings that have changed",
                  "Versions that keep a later ACL: 1 (bkt/public)"):
         assert line in said, said
 

@@ -261,7 +261,7 @@ def test_a_second_restore_to_a_later_state_finds_the_access_of_what_the_first_ha
     s.client().delete_object(Bucket="bkt", Key="early")
     s.cli("bucket", "set", "early", "--public-read", "off")
     restore_only(s, newer)
-    s.start()
+    s.start().cli("catalogue", "resume", "--yes")
     assert [(anonymous(s, name, "k"), anonymous(s, "bkt", name)) for name in ("early", "late")] == [(403, 403), (200, 200)]
     assert answer(s, keys_of("/ann")) == GONE
 
@@ -341,6 +341,33 @@ def test_providers_and_sign_outs_stay_as_they_are(make_server, tmp_path, request
     said = restore(s, backup).stdout
     assert "providers that have changed: 1 (corp)" in said and "/provider:" not in said, said
     assert [one.request("GET", "/photos/x").status == 200 for one in sessions] == [True, False, False, False]
+
+
+def test_the_records_and_keys_of_people_stay_as_they_are(make_server, tmp_path, request):
+    def sign_in(who, group="staff"):
+        return Session(s.raw(), by_token(s.raw(), issuer.token(sub=who, groups=[group])))
+
+    def key_of(who):
+        made = json.loads(sign_in(who).request("POST", "/-/keys", query={"own": ""}, body=b"{}").body)
+        return made["access_key"], made["secret_key"]
+
+    def rights():
+        return {who: [answer(s, key, method, "photos/x") == "OK" for method in ("GET", "PUT")] for who, key in keys.items()}
+
+    s, issuer = with_photos(make_server()), Issuer(algorithm="ES256")
+    request.addfinalizer(issuer.stop)
+    s.cli("provider", "add", "corp", "--oidc", issuer.url, "--client-id", "godwit", "--keys", *PATIENT)
+    for group, policy in ("staff", "readwrite"), ("guests", "readonly"):
+        s.cli("provider", "map", "corp", "--claim", f"groups={group}", "--attach", policy)
+    keys = {who: key_of(who) for who in ("stays", "demoted", "leaves", "keyless")}
+    backup = back_up(s, tmp_path / "backup")
+    sign_in("demoted", "guests")
+    s.cli("provider", "sign-out", "corp", "--user", "leaves")
+    s.cli("key", "rm", keys["keyless"][0])
+    keys["new"] = key_of("new")
+    restore(s, backup)
+    assert rights() == {"stays": [True, True], "demoted": [True, False], "leaves": [False, False],
+                        "keyless": [False, False], "new": [True, True]}
 
 
 def test_a_minimum_that_was_raised_stays_raised(make_server, tmp_path):

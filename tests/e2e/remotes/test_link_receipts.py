@@ -188,10 +188,10 @@ def test_a_receipt_names_the_destination_of_a_link_that_a_restore_has_lost(ends,
     name = here.bucket["Bucket"]
     there.s3.create_bucket(Bucket="first", ObjectLockEnabledForBucket=True)
     here.put("ann")
-    here.link("godwit/first")
     here.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
-    here.redirect("godwit")
+    here.link("godwit")
     restore(here.server, tmp_path / "backup")
+    here.link("godwit/first")
     assert erase(here, "ann") == ("unknown", [place_of(there)])
     assert there.keys() == ["ann"]
 

@@ -233,14 +233,13 @@ def kind_of_link(w):
 @restored
 def settle_with_replica(w, then):
     """The peer keeps what the restore loses, even if that is the link. The operator decides for the restored state."""
-    was_two_way, (is_linked, w.links.is_two_way) = w.links.is_two_way, then
-    w.copies.pop("replica", None)
-    if was_two_way or w.links.is_two_way:
+    was_two_way, (had_link, was_two_way_then) = w.links.is_two_way, then
+    is_linked = bool(w.copies.pop("replica", None)) and had_link  # A link that the backup has stays as it is.
+    w.links.is_two_way = was_two_way and is_linked
+    if was_two_way or was_two_way_then:
         w.ledger.forget_deletions()
     if was_two_way and not w.links.is_two_way:
         drop_way_back(w)
-    if w.links.is_two_way and not was_two_way:
-        w.store.order(f"link add {BUCKET} far --both")
     if is_linked:
         w.copies["replica"] = w.remotes.peer
         w.store.order(f"link check {BUCKET} --force")

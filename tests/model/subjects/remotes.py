@@ -8,7 +8,7 @@ from model import peers
 from model.costs import Meter
 from model.lines import CUTS
 from model.machines import Endpoint, iam_policy, refusal
-from model.rules import Fault, Rule, Scope, begin, need, remember, restored, settings, step
+from model.rules import Fault, Rule, Scope, begin, need, settings, step
 from rig.nginx import nginx
 
 SCOPE = Scope(
@@ -133,16 +133,6 @@ def cut_off_remote(w, how):
     need(how in ("refuse", "midway") or not {"classes", "copying"} & set(w.subjects))
     w.cut("remote", w.remotes.line, *(w.remotes.lines_back if how in CUTS else ()), how=how)
     w.remotes.was_cut = True
-
-
-@remember
-def address_and_keys(w):
-    return w.remotes.url, w.remotes.keys
-
-
-@restored
-def take_earlier_address_and_keys(w, then):
-    w.remotes.url, w.remotes.keys = then
 
 
 @settings
