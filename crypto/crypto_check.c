@@ -312,7 +312,8 @@ static bool x25519_is_right(const uint8_t *in)
                "189cb34e84f92da2662756f47f66555edf80213796889d792fa06ef41a9d746"
                "d",
                public_key, sizeof public_key) &&
-           prim_x25519_shared(in, in + PRIM_X25519, shared, NULL) == 0 &&
+           prim_x25519_shared(in, public_key, in + PRIM_X25519, shared,
+                              nullptr) == 0 &&
            known_answer_is(
                "dedab570f6dade6ff7f9cc5304b39628e7993e338b7604a5cb5a8ec519bc973"
                "8",

@@ -1,5 +1,6 @@
 #include "crypto/prim.h"
 
+#include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -73,21 +74,14 @@ void prim_hmac(const void *key, size_t key_len, const void *p, size_t len,
 
 /* ---- X25519 ---- */
 
-static EVP_PKEY *private_of(const uint8_t private_key[PRIM_X25519])
-{
-    EVP_PKEY *key = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL,
-                                                 private_key, PRIM_X25519);
-
-    CHECK(key != NULL);
-    return key;
-}
-
 void prim_x25519_public(const uint8_t private_key[PRIM_X25519],
                         uint8_t public_key[PRIM_X25519])
 {
-    EVP_PKEY *key = private_of(private_key);
+    EVP_PKEY *key = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, nullptr,
+                                                 private_key, PRIM_X25519);
     size_t len = PRIM_X25519;
 
+    CHECK(key != nullptr);
     CHECK(EVP_PKEY_get_raw_public_key(key, public_key, &len) == 1);
     CHECK(len == PRIM_X25519);
     EVP_PKEY_free(key);
@@ -100,13 +94,35 @@ void prim_x25519_keygen(uint8_t private_key[PRIM_X25519],
     prim_x25519_public(private_key, public_key);
 }
 
+/* From a private key alone, libcrypto would compute the public one, which costs
+ * more than the shared secret. */
+static EVP_PKEY *import_pair(const uint8_t private_key[PRIM_X25519],
+                             const uint8_t public_key[PRIM_X25519])
+{
+    OSSL_PARAM halves[] = {
+        OSSL_PARAM_octet_string(OSSL_PKEY_PARAM_PRIV_KEY, (void *)private_key,
+                                PRIM_X25519),
+        OSSL_PARAM_octet_string(OSSL_PKEY_PARAM_PUB_KEY, (void *)public_key,
+                                PRIM_X25519),
+        OSSL_PARAM_END};
+    EVP_PKEY_CTX *context =
+        EVP_PKEY_CTX_new_from_name(nullptr, "X25519", nullptr);
+    EVP_PKEY *pair = nullptr;
+
+    CHECK(context != nullptr && EVP_PKEY_fromdata_init(context) == 1);
+    CHECK(EVP_PKEY_fromdata(context, &pair, EVP_PKEY_KEYPAIR, halves) == 1);
+    EVP_PKEY_CTX_free(context);
+    return pair;
+}
+
 int prim_x25519_shared(const uint8_t private_key[PRIM_X25519],
                        const uint8_t public_key[PRIM_X25519],
+                       const uint8_t peer[PRIM_X25519],
                        uint8_t shared[PRIM_X25519], struct err *err)
 {
-    EVP_PKEY *own = private_of(private_key);
-    EVP_PKEY *other = EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, NULL,
-                                                  public_key, PRIM_X25519);
+    EVP_PKEY *own = import_pair(private_key, public_key);
+    EVP_PKEY *other = EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, nullptr,
+                                                  peer, PRIM_X25519);
     EVP_PKEY_CTX *context = EVP_PKEY_CTX_new(own, NULL);
     static const uint8_t zero[PRIM_X25519];
     uint8_t secret[PRIM_X25519];

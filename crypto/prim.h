@@ -70,10 +70,11 @@ void prim_x25519_keygen(uint8_t private_key[PRIM_X25519],
                         uint8_t public_key[PRIM_X25519]);
 void prim_x25519_public(const uint8_t private_key[PRIM_X25519],
                         uint8_t public_key[PRIM_X25519]);
-/* Computes the X25519 shared secret. Returns ERR_BAD_INPUT if the public key is
- * a low-order point, for which the secret would be zero. */
+/* Computes the secret that a key pair shares with @peer. Returns ERR_BAD_INPUT
+ * if @peer is a low-order point, for which the secret would be zero. */
 int prim_x25519_shared(const uint8_t private_key[PRIM_X25519],
                        const uint8_t public_key[PRIM_X25519],
+                       const uint8_t peer[PRIM_X25519],
                        uint8_t shared[PRIM_X25519], struct err *err);
 
 /* ---- authenticated encryption ---- */

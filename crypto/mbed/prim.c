@@ -136,10 +136,11 @@ void prim_x25519_keygen(uint8_t private_key[PRIM_X25519],
 }
 
 int prim_x25519_shared(const uint8_t private_key[PRIM_X25519],
-                       const uint8_t public_key[PRIM_X25519],
+                       const uint8_t[PRIM_X25519],
+                       const uint8_t peer[PRIM_X25519],
                        uint8_t shared[PRIM_X25519], struct err *err)
 {
-    if (!x25519(private_key, public_key, shared)) {
+    if (!x25519(private_key, peer, shared)) {
         return err_set(err, ERR_BAD_INPUT,
                        "the X25519 public key is invalid (a low-order point)");
     }

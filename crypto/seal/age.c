@@ -107,7 +107,7 @@ static int put_stanza(const struct seal_recipient *r,
     int rc;
 
     prim_x25519_keygen(ephemeral, share);
-    rc = prim_x25519_shared(ephemeral, r->public_key, key, err);
+    rc = prim_x25519_shared(ephemeral, share, r->public_key, key, err);
     if (rc == 0) {
         wrap_key(key, share, r->public_key, key);
         prim_seal(PRIM_CHACHA20_POLY1305, key, zero_nonce, NULL, 0, file_key,
@@ -313,7 +313,8 @@ static int open_stanza(const struct age_reader *r, const char *share_text,
     }
     for (size_t i = 0; i < r->count && rc == ERR_DENIED; i++) {
         const struct seal_identity *own = &r->identities[i];
-        if (prim_x25519_shared(own->private_key, share, key, NULL) != 0) {
+        if (prim_x25519_shared(own->private_key, own->public_key, share, key,
+                               nullptr) != 0) {
             return err_set(err, ERR_CORRUPT,
                            "age header: invalid X25519 ephemeral share");
         }

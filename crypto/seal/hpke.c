@@ -125,7 +125,8 @@ int hpke_setup_sender(enum prim_algorithm algorithm,
     int rc;
 
     prim_x25519_keygen(ephemeral, ephemeral_public);
-    rc = prim_x25519_shared(ephemeral, recipient, secret, err);
+    rc =
+        prim_x25519_shared(ephemeral, ephemeral_public, recipient, secret, err);
     mem_wipe(ephemeral, sizeof ephemeral);
     if (rc != 0) {
         return rc;
@@ -139,18 +140,18 @@ int hpke_setup_sender(enum prim_algorithm algorithm,
 
 int hpke_setup_receiver(enum prim_algorithm algorithm,
                         const uint8_t private_key[PRIM_X25519],
+                        const uint8_t public_key[PRIM_X25519],
                         const uint8_t enc[HPKE_ENC], const void *info,
                         size_t info_len, struct hpke_context *out,
                         struct err *err)
 {
-    uint8_t own[PRIM_X25519], secret[PRIM_X25519];
-    int rc = prim_x25519_shared(private_key, enc, secret, err);
+    uint8_t secret[PRIM_X25519];
+    int rc = prim_x25519_shared(private_key, public_key, enc, secret, err);
 
     if (rc != 0) {
         return rc;
     }
-    prim_x25519_public(private_key, own);
-    kem_secret(secret, enc, own);
+    kem_secret(secret, enc, public_key);
     key_schedule(algorithm, secret, info, info_len, out);
     mem_wipe(secret, sizeof secret);
     return 0;
@@ -175,13 +176,14 @@ int hpke_seal(enum prim_algorithm algorithm,
 
 int hpke_open(enum prim_algorithm algorithm,
               const uint8_t private_key[PRIM_X25519],
+              const uint8_t public_key[PRIM_X25519],
               const uint8_t enc[HPKE_ENC], const void *info, size_t info_len,
               const void *ad, size_t ad_len, const void *in, size_t len,
               void *out, struct err *err)
 {
     struct hpke_context c;
-    int rc = hpke_setup_receiver(algorithm, private_key, enc, info, info_len,
-                                 &c, err);
+    int rc = hpke_setup_receiver(algorithm, private_key, public_key, enc, info,
+                                 info_len, &c, err);
 
     if (rc != 0) {
         return rc;

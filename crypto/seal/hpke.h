@@ -32,6 +32,7 @@ int hpke_setup_sender(enum prim_algorithm algorithm,
                       struct hpke_context *out, struct err *err);
 int hpke_setup_receiver(enum prim_algorithm algorithm,
                         const uint8_t private_key[PRIM_X25519],
+                        const uint8_t public_key[PRIM_X25519],
                         const uint8_t enc[HPKE_ENC], const void *info,
                         size_t info_len, struct hpke_context *out,
                         struct err *err);
@@ -44,6 +45,7 @@ int hpke_seal(enum prim_algorithm algorithm,
 /* @len counts the tag. ERR_MISMATCH: not for this key, or changed. */
 int hpke_open(enum prim_algorithm algorithm,
               const uint8_t private_key[PRIM_X25519],
+              const uint8_t public_key[PRIM_X25519],
               const uint8_t enc[HPKE_ENC], const void *info, size_t info_len,
               const void *ad, size_t ad_len, const void *in, size_t len,
               void *out, struct err *err);

@@ -294,8 +294,8 @@ static int open_stanzas(const struct seal_identity *identity,
         if (!names(h, i, id)) {
             continue;
         }
-        if (hpke_open(h->algorithm, identity->private_key, enc, info,
-                      sizeof info - 1, header, FIXED, enc + HPKE_ENC,
+        if (hpke_open(h->algorithm, identity->private_key, identity->public_key,
+                      enc, info, sizeof info - 1, header, FIXED, enc + HPKE_ENC,
                       ROOT + PRIM_TAG, root, NULL) == 0) {
             return 0;
         }

@@ -98,8 +98,8 @@ static void sender_and_receiver_derive_what_rfc_9180_has(void **state)
     assert_hex(enc, sizeof enc, encapsulated);
     assert_context(&c);
     memset(&c, 0, sizeof c);
-    assert_int_equal(hpke_setup_receiver(PRIM_CHACHA20_POLY1305, own, enc, info,
-                                         INFO_LEN, &c, NULL),
+    assert_int_equal(hpke_setup_receiver(PRIM_CHACHA20_POLY1305, own, to, enc,
+                                         info, INFO_LEN, &c, NULL),
                      0);
     assert_context(&c);
 }
@@ -118,8 +118,8 @@ static void sealing_gives_the_published_bytes(void **state)
     assert_hex(enc, sizeof enc, encapsulated);
     assert_hex(sealed, PLAIN_LEN + PRIM_TAG, sealed_text);
     assert_int_equal(
-        hpke_open(PRIM_CHACHA20_POLY1305, own, enc, info, INFO_LEN, "Count-0",
-                  7, sealed, PLAIN_LEN + PRIM_TAG, back, NULL),
+        hpke_open(PRIM_CHACHA20_POLY1305, own, to, enc, info, INFO_LEN,
+                  "Count-0", 7, sealed, PLAIN_LEN + PRIM_TAG, back, NULL),
         0);
     assert_memory_equal(back, plain, PLAIN_LEN);
 }
@@ -136,40 +136,42 @@ static void opening_refuses_another_key_info_or_algorithm(void **state)
     assert_int_equal(hpke_seal(aes, to, info, INFO_LEN, "ad", 2, plain,
                                PLAIN_LEN, enc, sealed, NULL),
                      0);
-    assert_int_equal(hpke_open(aes, own, enc, info, INFO_LEN, "ad", 2, sealed,
-                               PLAIN_LEN + PRIM_TAG, back, NULL),
+    assert_int_equal(hpke_open(aes, own, to, enc, info, INFO_LEN, "ad", 2,
+                               sealed, PLAIN_LEN + PRIM_TAG, back, NULL),
                      0);
     assert_memory_equal(back, plain, PLAIN_LEN);
-    assert_int_equal(hpke_open(aes, other, enc, info, INFO_LEN, "ad", 2, sealed,
-                               PLAIN_LEN + PRIM_TAG, back, NULL),
-                     ERR_MISMATCH);
-    assert_int_equal(hpke_open(aes, own, enc, info, INFO_LEN - 1, "ad", 2,
+    assert_int_equal(
+        hpke_open(aes, other, other_public, enc, info, INFO_LEN, "ad", 2,
+                  sealed, PLAIN_LEN + PRIM_TAG, back, NULL),
+        ERR_MISMATCH);
+    assert_int_equal(hpke_open(aes, own, to, enc, info, INFO_LEN - 1, "ad", 2,
                                sealed, PLAIN_LEN + PRIM_TAG, back, NULL),
                      ERR_MISMATCH);
-    assert_int_equal(hpke_open(aes, own, enc, info, INFO_LEN, "aD", 2, sealed,
-                               PLAIN_LEN + PRIM_TAG, back, NULL),
+    assert_int_equal(hpke_open(aes, own, to, enc, info, INFO_LEN, "aD", 2,
+                               sealed, PLAIN_LEN + PRIM_TAG, back, NULL),
                      ERR_MISMATCH);
     assert_int_equal(
-        hpke_open(PRIM_CHACHA20_POLY1305, own, enc, info, INFO_LEN, "ad", 2,
+        hpke_open(PRIM_CHACHA20_POLY1305, own, to, enc, info, INFO_LEN, "ad", 2,
                   sealed, PLAIN_LEN + PRIM_TAG, back, NULL),
         ERR_MISMATCH);
     enc[4] ^= 1;
-    assert_int_equal(hpke_open(aes, own, enc, info, INFO_LEN, "ad", 2, sealed,
-                               PLAIN_LEN + PRIM_TAG, back, NULL),
+    assert_int_equal(hpke_open(aes, own, to, enc, info, INFO_LEN, "ad", 2,
+                               sealed, PLAIN_LEN + PRIM_TAG, back, NULL),
                      ERR_MISMATCH);
 }
 
 static void points_of_low_order_are_refused_at_both_ends(void **state)
 {
     static const uint8_t zero[32];
-    uint8_t enc[32], sealed[64], own[32] = {1};
+    uint8_t enc[32], sealed[64], own[32], to[32];
 
     (void)state;
+    prim_x25519_keygen(own, to);
     assert_int_equal(hpke_seal(PRIM_AES_256_GCM, zero, info, INFO_LEN, NULL, 0,
                                plain, PLAIN_LEN, enc, sealed, NULL),
                      ERR_BAD_INPUT);
     memset(sealed, 0, sizeof sealed);
-    assert_int_equal(hpke_open(PRIM_AES_256_GCM, own, zero, info, INFO_LEN,
+    assert_int_equal(hpke_open(PRIM_AES_256_GCM, own, to, zero, info, INFO_LEN,
                                NULL, 0, sealed, sizeof sealed, sealed, NULL),
                      ERR_BAD_INPUT);
 }

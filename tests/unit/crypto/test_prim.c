@@ -168,6 +168,15 @@ static void hkdf_gives_the_bytes_of_rfc_5869(void **state)
     }
 }
 
+static int share(const uint8_t *own, const uint8_t *peer, uint8_t *out,
+                 struct err *err)
+{
+    uint8_t own_public[PRIM_X25519];
+
+    prim_x25519_public(own, own_public);
+    return prim_x25519_shared(own, own_public, peer, out, err);
+}
+
 static void x25519_gives_the_bytes_of_rfc_7748(void **state)
 {
     uint8_t k[32], u[32], out[32];
@@ -177,7 +186,7 @@ static void x25519_gives_the_bytes_of_rfc_7748(void **state)
           k);
     unhex("e6db6867583030db3594c1a424b15f7c726624ec26b3353b10a903a6d0ab1c4c",
           u);
-    assert_int_equal(prim_x25519_shared(k, u, out, NULL), 0);
+    assert_int_equal(share(k, u, out, NULL), 0);
     assert_hex(
         out, 32,
         "c3da55379de9c6908e94ea4df28d084f32eccf03491c71f754b4075577a28552");
@@ -186,7 +195,7 @@ static void x25519_gives_the_bytes_of_rfc_7748(void **state)
           k);
     unhex("e5210f12786811d3f4b7959d0538ae2c31dbe7106fc03c3efc4cd549c715a493",
           u);
-    assert_int_equal(prim_x25519_shared(k, u, out, NULL), 0);
+    assert_int_equal(share(k, u, out, NULL), 0);
     assert_hex(
         out, 32,
         "95cbde9476e8907d7aade45cb4b873f88b595a68799fa152e6f8f7647aac7957");
@@ -199,14 +208,14 @@ static void x25519_gives_the_bytes_of_rfc_7748(void **state)
         "de9edb7d7b7dc1b4d35b61c2ece435373f8343c85b78674dadfc7e146f882b4f");
     unhex("8520f0098930a754748b7ddcb43ef75a0dbf3a0d26381af4eba4a98eaa9b4e6a",
           u);
-    assert_int_equal(prim_x25519_shared(k, u, out, NULL), 0);
+    assert_int_equal(share(k, u, out, NULL), 0);
     assert_hex(
         out, 32,
         "4a5d9d5ba4ce2de1728e3bf480350f25e07e21c947d19e3376f09b3c1e161742");
     /* Section 5.2, after one round; @out may be the scalar. */
     memset(k, 0, 32);
     k[0] = 9;
-    assert_int_equal(prim_x25519_shared(k, k, k, NULL), 0);
+    assert_int_equal(share(k, k, k, NULL), 0);
     assert_hex(
         k, 32,
         "422c8e7a6227d7bca1350b3e2bb7279f7897b87bb6854b783c60e80311ae3079");
@@ -220,8 +229,8 @@ static void x25519_takes_a_public_key_above_the_prime(void **state)
     memset(u, 0xff, 32); /* 2^255 - 1 is p + 18 */
     u[31] = 0x7f;
     small[0] = 18;
-    assert_int_equal(prim_x25519_shared(k, u, a, NULL), 0);
-    assert_int_equal(prim_x25519_shared(k, small, b, NULL), 0);
+    assert_int_equal(share(k, u, a, NULL), 0);
+    assert_int_equal(share(k, small, b, NULL), 0);
     assert_memory_equal(a, b, 32);
 }
 
@@ -246,7 +255,7 @@ static void x25519_refuses_public_keys_of_low_order(void **state)
         u[31] = (uint8_t)(u[31] | (i % 2) << 7);
         memset(out, 0xaa, sizeof out);
         memset(before, 0xaa, sizeof before);
-        assert_int_equal(prim_x25519_shared(k, u, out, &err), ERR_BAD_INPUT);
+        assert_int_equal(share(k, u, out, &err), ERR_BAD_INPUT);
         assert_string_equal(
             err.text, "the X25519 public key is invalid (a low-order point)");
         assert_memory_equal(out, before, sizeof out);
@@ -261,8 +270,8 @@ static void two_new_keys_agree_on_a_secret(void **state)
     prim_x25519_keygen(a, a_public);
     prim_x25519_keygen(b, b_public);
     assert_memory_not_equal(a, b, 32);
-    assert_int_equal(prim_x25519_shared(a, b_public, x, NULL), 0);
-    assert_int_equal(prim_x25519_shared(b, a_public, y, NULL), 0);
+    assert_int_equal(share(a, b_public, x, NULL), 0);
+    assert_int_equal(share(b, a_public, y, NULL), 0);
     assert_memory_equal(x, y, 32);
 }
 
