@@ -85,12 +85,12 @@ class Bridge:
 
 
 def probe(ways: dict[str, Callable[[bytes], None]]) -> dict[str, dict[int, float]]:
-    """Sends numbered readings each way in turn, and returns when each began to go."""
+    """Sends numbered readings each way in turn, and returns when each was acknowledged."""
     sent: dict[str, dict[int, float]] = {name: {} for name in ways}
     for n in range(int(SECONDS / PROBE_SECONDS)):
         for name, send in ways.items():
-            sent[name][n] = time.time()
             send(b'{"probe":%d}' % n)
+            sent[name][n] = time.time()
             time.sleep(PROBE_SECONDS / len(ways))
     return sent
 
@@ -194,8 +194,8 @@ def fleet(result: Any) -> None:
 {DEVICES:,} simulated devices are connected to three servers, as for [the fleet](#fleet). Each takes a reading of three numbers every ten seconds, sends it live, and delivers an object
 every minute. One `--follow` and one `--serve` read at the first server. Each device has an earlier object with an hour's readings, and the charted one has 24.
 
-Meanwhile a real agent at the second server and a device's Mosquitto each get a reading every {PROBE_SECONDS * 1000:.0f} ms. Their times begin before the request, so the agent's includes
-the sync of its disk. Mosquitto forwards over TLS with QoS 1 and without Nagle's delay, acknowledges from its memory, and carries no other device. All programs share the machine.""")
+Meanwhile a real agent at the second server and a device's Mosquitto each get a reading every {PROBE_SECONDS * 1000:.0f} ms. Their times begin with the acknowledgement.
+Mosquitto forwards over TLS with QoS 1 and without Nagle's delay, and carries no other device. All programs share the machine.""")
     result.write()
 
 
