@@ -824,7 +824,7 @@ def test_sync(machines, serve):
 def test_from_mqtt_to_a_chart_and_an_alert(machines):
     chart = "curl -s 'http://127.0.0.1:9071/query?device=oven&member=temperature'"
     script = docs.pasted("CHART.md").replace(
-        "echo 90", f"until {chart} > cool && grep -q value cool; do sleep 0.1; done\necho 90").replace(
+        "echo 90", f"until {chart} > cool && grep -q '\"value\"' cool; do sleep 0.1; done\necho 90").replace(
         CLEAN_UP, f"{chart} > hot; curl -s http://127.0.0.1:9072/api/v1/alerts > alerts\n"
         f"grep -rlF temperature S S.log E > leaks\n{CLEAN_UP}")
     need("mosquitto")
