@@ -226,7 +226,9 @@ static const struct loss_kind reader_kinds[] = {
 
 static const struct loss_kind access_kinds[] = {
     DIFFERING("access keys", "access_key LEFT JOIN key_terms USING (id)",
-              "true", "id", "id", "user, secret, hex(terms)"),
+              "true", "id", "id", "user, hex(terms)"),
+    CHANGED("access keys whose secret was changed, or only encrypted anew",
+            "access_key", "id", "secret"),
     DIFFERING("records of people and sign-outs", "user",
               "name GLOB '*/provider:*' AND NOT " IS_PROVIDER, "NULL", "name",
               "hex(policy)"),

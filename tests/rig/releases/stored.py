@@ -226,7 +226,7 @@ class Stores:
         """It names the shared chunk that was rewritten since."""
         estate["one"].stop()
         dry_run = estate.cli("one", "catalogue restore --data one --from backup --dry-run")
-        assert "SPAREKEY0001" not in dry_run, "only the stored form of its secret has changed"
+        assert all("or only encrypted anew" in line for line in dry_run.splitlines() if "SPAREKEY0001" in line), dry_run
         shutil.rmtree(estate.folder / "one/meta")
         estate.cli("one", "catalogue restore --data one --from backup")
         estate.start("far", "one")
