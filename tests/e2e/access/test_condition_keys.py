@@ -182,12 +182,12 @@ def test_the_defaults_of_a_bucket_are_not_the_callers_choice(stage, name):
                   ("NumericGreaterThan", "s3:object-lock-remaining-retention-days", ["4"]))])
 
 
-def test_a_replica_gets_no_default_retention(stage):
+def test_a_replica_needs_no_right_for_the_default_retention_that_it_gets(stage):
     way = WAYS["replica: AES256"](stage)
     way.path = stage.new_path(DEFAULTS)
     assert stage.allows("user", way, [ALLOW_ALL, statement(
         "Deny", "s3:PutObjectRetention", ("StringNotEquals", "s3:object-lock-mode", ["X"]))])
-    assert "x-amz-object-lock-mode" not in stage.as_root("HEAD", way.path).headers
+    assert "x-amz-object-lock-mode" in stage.as_root("HEAD", way.path).headers
 
 
 def test_the_preview_of_an_erasure_lists_only_below_its_prefix(stage):

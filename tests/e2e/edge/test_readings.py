@@ -749,7 +749,7 @@ def test_a_mistake_costs_no_file(place, tmp_path):
     ("--output s3://sensors/out/", "must be a local folder"),
     ("--output out --format csv", "omit it to print"),
     ("--format parquet", "needs --output"),
-    ("--format xls", "expected jsonl, csv or parquet"),
+    ("--format xls", "expected jsonl, csv, parquet or influx"),
     ("--every 1m", "needs --output"),
     ("--output out --every 5ms", "at least 1s"),
     ("--output out --where a>=1", "only equality"),

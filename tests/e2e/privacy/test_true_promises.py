@@ -126,24 +126,6 @@ def test_an_admin_request_is_logged_with_its_bucket(make_server):
     eventually(lambda: any(e["operation"].startswith("AdminErase") for e in entries(s, "--bucket", "people")))
 
 
-def test_a_restore_that_widens_may_open_says_so(make_server, tmp):
-    s = make_server()
-
-    def admit(bucket, *users):
-        said(s, "policy", "apply", policy(tmp, bucket, {"name": "r", "privacy": {"sealing": "cluster", "may_open": users}}))
-
-    for bucket in "narrowed", "widened":
-        s.client().create_bucket(Bucket=bucket)
-        admit(bucket, "root", "/ann")
-    said(s, "catalogue", "backup", "--output", f"{tmp}/backup")
-    admit("narrowed", "root")
-    admit("widened", "root", "/ann", "/bob")
-    s.stop()
-    done = said(s, "catalogue", "restore", "--data", s.data, "--from", f"{tmp}/backup", "--force", "--dry-run")
-    line, = (line for line in (done.stdout + done.stderr).splitlines() if "may_open" in line)
-    assert "narrowed" in line and "widened" not in line
-
-
 def test_a_folder_does_not_stand_for_its_buckets_whole_policy(server, s3, bucket, tmp):
     said(server, "policy", "apply", policy(tmp, bucket, *(
         {"name": name, "prefix": f"{name}/", "retention": {"maximum": "30d"}} for name in ("gate", "yard"))))

@@ -299,8 +299,9 @@ def test_no_receipt_confirms_a_deletion_that_may_be_soft(t):
     t.callback(t.here.cli, "link", "rm", t.name)
     t.put("k")
     assert not t.settle()
-    said = t.here.cli("erase", f"s3://{t.name}/k", "--wait", text=True)
-    assert "Erasure of replicas: sent and not verified" in said.stdout + said.stderr and t.replicas() == []
+    number = t.here.cli("erase", f"s3://{t.name}/k", "--wait", text=True).stdout.split()[-1]
+    eventually(lambda: "sent and not verified" in t.here.cli("erase", "show", number, text=True).stdout)
+    assert t.replicas() == []
 
 
 def test_a_store_gets_virtual_hosts_if_it_refuses_paths(t):
