@@ -10,6 +10,8 @@ import { ago, count, size, some, span, time } from "./format.js";
 import { adminAll, ROWS } from "./pages.js";
 import { parcelCard } from "./parcels.js";
 
+const isChangingHands = (d) => ["changing", "refused"].includes(d.handover_state);
+
 // What needs somebody's eye, as [level, text]; the first counts.
 function state(d, now) {
   const r = d.report ?? {};
@@ -18,6 +20,8 @@ function state(d, now) {
     return d.code_expires_ms > now ? ["warn", "not enrolled yet"]
       : ["off", "enrolment code expired"];
   }
+  if (d.handover_state === "refused") return ["bad", "changing hands: order refused"];
+  if (d.handover_state === "changing") return ["warn", "changing hands"];
   if (!d.seen_ms) return ["warn", "never seen"];
   if (r.damaged > 0) return ["bad", `lost ${some(r.damaged, "object")} to damage`];
   if (r.shed > 0) return ["bad", `${r.lost_files ? "lost or " : ""}dropped ${some(r.shed, "object")}`];
@@ -94,7 +98,8 @@ async function move(d) {
   if (await ask({ title: `Change the group of ${d.name}`,
     body: field("Group", choice("group", [["", "No group"], ...groups.map((g) => g.name)],
       d.settings.group), "The device keeps its bucket, prefix and recipients. Unless it has a " +
-      "policy of its own, the new group's policy replaces the old group's."),
+      "policy of its own, the new group's policy replaces the old group's. To give it to another " +
+      "owner, run “godwit edge move” with the signing key."),
     act: ({ group }) => admin("POST", "devices/move", { name: d.name, group }) })) changed();
 }
 
@@ -135,6 +140,10 @@ async function one(name, signal) {
       title: "This device has never reported.",
       advice: "Check that “godwit-edge run” is running on it. “godwit-edge status” on the " +
         "device shows why it cannot reach the cluster." }),
+    isChangingHands(d) && notice({ level: "warn",
+      title: "This device is changing hands. Until it confirms, its data is its former owner's.",
+      advice: r.handover_reason ? `The device says: ${r.handover_reason}.`
+        : "It learns of the order with its next report." }),
     div("tiles",
       d.report && card("Not delivered yet",
         big(count(r.backlog_objects),
@@ -155,6 +164,7 @@ async function one(name, signal) {
         ["Last seen", ago(d.seen_ms, now)], ["Enrolled", time(d.enrolled_ms)],
         d.seen_ms > 0 && ["Next report due by", time(d.seen_ms + d.overdue_after_ms)],
         d.settings.group && ["Group", groupLink(d)],
+        d.handover_state === "done" && ["Changed hands", time(r.handover_ms)],
         r.data_month >= 0 && ["Traffic this month", size(r.data_month)],
         ["Clock", skew(r.skew_ms)],
         d.report && ["Flash written", size(r.flash_bytes ?? 0)],
@@ -163,6 +173,8 @@ async function one(name, signal) {
       await parcelCard(d, signal),
       card("Permissions", facts([
         ["Can write to", `${d.settings.bucket}/${d.settings.prefix}`],
+        d.settings.handover?.former.length > 0 && ["Delivers older data to",
+          d.settings.handover.former.map((place) => `${place.bucket}/${place.prefix}`).join(", ")],
         ["Encrypts for", recipients.length > 0 ? keyList(recipients) : "The cluster only"],
         r.settings_error && ["Changed settings ignored", r.settings_error],
         ["Policy", d.policy_state === "foreign"

@@ -2023,12 +2023,35 @@ paths:
       operationId: AdminDeviceMove
       tags: [devices]
       summary: Move a device into a group, or out of its group
+      description: It answers 412 if the device would go on sealing to a key that the group lacks, or is changing hands.
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: group, in: query, description: "Without one, the device leaves its group", schema: {type: string}}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         "404": {$ref: "#/components/responses/Error"}
+  /-/devices/handover:
+    post:
+      operationId: AdminDeviceHandover
+      tags: [devices]
+      summary: Give a device to another group, with its bucket, prefix and recipients, by a signed order
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [name, group, order, signature]
+              properties:
+                name: {type: string}
+                group: {type: string, description: "The new owner's"}
+                order: {type: string, description: "The document of docs/internals/WIRE.md"}
+                signature: {type: string, description: "Of the order, in hexadecimal"}
+      responses:
+        "200": {$ref: "#/components/responses/Changed"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
   /-/devices/fetches:
     post:
       operationId: AdminFetch
@@ -3288,6 +3311,8 @@ components:
         overdue: {type: boolean, description: "It has been silent for longer than overdue_after_ms"}
         overdue_after_ms: {type: integer}
         policy_state: {enum: [current, behind, foreign], description: "Whether it has applied the policy in its settings, has yet to, or follows one that the store does not have"}
+        handover_state: {enum: [none, changing, refused, done], description: "While it is changing or refused, the settings are the new owner's, and the data is the former one's"}
+        key_sha256: {type: string, description: "Of its public key, as the order of a handover names it; empty until it enrols"}
         policy: {type: string, description: "What S3 lets it do, an IAM policy"}
         settings: {$ref: "#/components/schemas/DeviceSettings"}
         report: {anyOf: [{$ref: "#/components/schemas/Report"}, {type: "null"}]}
@@ -3359,6 +3384,7 @@ components:
         bucket: {type: string}
         prefix: {type: string}
         recipients: {type: array, items: {type: string}}
+        handover: {type: object, required: [number, serial, order, signature, former], description: "The latest order, and the places to which the device may still deliver older data"}
         former_keys: {type: string, description: "With the seal cluster: the ids of its former end-to-end keys, separated by commas"}
         group: {type: string}
         policy: {type: object, required: [version, document, signature], properties: {keeps: {type: boolean, description: "It has keep rules"}}}
@@ -3385,6 +3411,8 @@ components:
         backlog_objects: {$ref: "#/components/schemas/Count"}
         backlog_bytes: {$ref: "#/components/schemas/Count"}
         oldest_ms: {$ref: "#/components/schemas/Ms"}
+        handover_ms: {type: integer, description: "When it last changed hands, by its own clock"}
+        handover_reason: {type: string, description: "Why it has refused the order of a handover, or what that waits for"}
         shed: {$ref: "#/components/schemas/Count"}
         rejected: {$ref: "#/components/schemas/Count"}
         damaged: {$ref: "#/components/schemas/Count"}

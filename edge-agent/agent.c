@@ -16,7 +16,6 @@
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "base/threads/loop.h"
 #include "crypto/seal/seal_name.h"
 #include "edge-agent/flags.h"
@@ -24,7 +23,6 @@
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/keep/erase_file.h"
 #include "edge-agent/keep/keep.h"
-#include "edge-agent/link/address.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/proxy.h"
 #include "edge-agent/link/s3_sign.h"
@@ -35,8 +33,10 @@
 #include "edge-agent/local/local_s3.h"
 #include "edge-agent/mqtt/mqtt.h"
 #include "edge-agent/mqtt/mqtt_session.h"
+#include "edge-agent/sockets.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/source/sources.h"
+#include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/orders.h"
 #include "edge-agent/sync/rules.h"
 #include "edge-agent/sync/sync.h"
@@ -59,6 +59,7 @@ struct agent {
     struct device_id_settings settings;
     struct agent_config c; /* as given, and by the settings; borrows */
     char *below;           /* "BUCKET/PREFIX" */
+    char *prefix;          /* that of @c, once it is enrolled */
     struct rules flags;    /* by the flags alone */
     struct orders *orders; /* NULL: not enrolled */
     struct parcel_state parcels;
@@ -288,42 +289,6 @@ static int open_spool(struct agent *a, const struct agent_config *c,
     return code;
 }
 
-static int listen_all(struct agent *a, const struct agent_config *c,
-                      struct err *err)
-{
-    char *path = agent_socket(c);
-    int code = http_listen_path(a->http, path, err);
-
-    /* What the spool holds is delivered even if no socket can be made. */
-    if (err_is_no_room(code) && text_starts(path, c->data)) {
-        log_line(LOG_ERROR,
-                 "cannot create the socket file: the disk is read-only or full",
-                 "path", path, NULL);
-        http_await_path(a->http, path);
-        code = 0;
-    }
-    for (size_t i = 0; code == 0 && i < c->listen.count; i++) {
-        bool loopback;
-        unsigned port = 0;
-        code = address_is_loopback(c->listen.items[i], &loopback, err);
-        if (code == 0 && !loopback && a->token == NULL) {
-            code = err_set(err, ERR_BAD_INPUT,
-                           "--listen %s: an address other than loopback needs "
-                           "--token-file",
-                           c->listen.items[i]);
-        }
-        if (code == 0) {
-            code = http_listen(a->http, c->listen.items[i], &port, err);
-        }
-        if (code == 0) {
-            log_line(LOG_INFO, "listening", "address", c->listen.items[i],
-                     "port", DECIMAL(port), NULL);
-        }
-    }
-    free(path);
-    return code;
-}
-
 static struct outages find_outages(const struct agent *a)
 {
     struct outages o = {0};
@@ -454,9 +419,8 @@ static struct unspooled find_unspooled(void *arg)
     return sum;
 }
 
-static struct unspooled_debt on_collect(void *arg)
+static struct unspooled_debt collect_sources(struct agent *a)
 {
-    struct agent *a = arg;
     struct unspooled_debt debt = {0};
 
     if (a->watch != NULL) {
@@ -469,6 +433,14 @@ static struct unspooled_debt on_collect(void *arg)
     if (a->mqtt != NULL) {
         mqtt_collect(a->mqtt, &debt);
     }
+    return debt;
+}
+
+static struct unspooled_debt on_collect(void *arg)
+{
+    struct agent *a = arg;
+    struct unspooled_debt debt = collect_sources(a);
+
     keep_collect(a->keep, &debt);
     return debt;
 }
@@ -490,6 +462,16 @@ static void on_flush(void *arg)
         mqtt_flush(a->mqtt);
     }
     intake_flush(a->intake);
+}
+
+static struct unspooled_debt on_drain(void *arg, bool begins)
+{
+    struct agent *a = arg;
+
+    if (begins) {
+        on_flush(a);
+    }
+    return a->halted ? (struct unspooled_debt){} : collect_sources(a);
 }
 
 /* A parcel's recipients replace all others. Returns false if it has none. */
@@ -545,13 +527,14 @@ static int use_settings(struct agent *a, struct err *err)
     c->bucket = s->bucket;
     a->below =
         mem_printf("%s/%s", s->bucket, s->prefix != NULL ? s->prefix : "");
-    if (*c->prefix == '\0' && s->prefix != NULL) {
-        c->prefix = s->prefix;
-    } else if (s->prefix != NULL && !text_starts(c->prefix, s->prefix)) {
+    a->prefix =
+        backlog_own_prefix(&a->id, a->below + strlen(s->bucket) + 1, c->prefix);
+    if (a->prefix == nullptr) {
         return err_set(err, ERR_BAD_INPUT,
                        "--prefix %s: this device may only write below %s",
                        c->prefix, a->below);
     }
+    c->prefix = a->prefix;
     if (!use_parcel(a) && c->recipient.count == 0) {
         c->recipient = s->recipients;
         if (device_id_seals_to_cluster(s) && strcmp(c->format, "age") == 0) {
@@ -676,6 +659,7 @@ static int start_sync(struct agent *a, struct err *err)
 {
     const struct sync_options o = {
         .config = &a->c,
+        .below = a->below,
         .keys = &a->keys,
         .proxy = a->c.proxy != NULL ? &a->proxy : NULL,
         .names = a->settings.names ? &a->names : NULL,
@@ -686,6 +670,7 @@ static int start_sync(struct agent *a, struct err *err)
         .has_news = has_news,
         .unspooled = find_unspooled,
         .collect = on_collect,
+        .drain = on_drain,
         .arg = a,
     };
     int code = 0;
@@ -830,7 +815,7 @@ static int start(struct agent *a, const struct agent_config *given,
     } else if (code == 0) {
         code = open_sources(a, err);
     }
-    return code == 0 ? listen_all(a, c, err) : code;
+    return code == 0 ? sockets_open(a->http, c, a->token != NULL, err) : code;
 }
 
 static void stop(struct agent *a)
@@ -852,6 +837,7 @@ static void stop(struct agent *a)
     parcel_state_free(&a->parcels);
     s3_keys_free(&a->keys);
     free(a->below);
+    free(a->prefix);
     if (a->signals.fd >= 0) {
         loop_remove_fd(a->loop, &a->signals);
         close(a->signals.fd);

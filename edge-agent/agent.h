@@ -87,7 +87,7 @@ extern const struct config_row agent_table[];
 /* Returns the part of that table that follows the retired settings. */
 [[nodiscard]] const struct config_row *agent_current_options(void);
 
-#define AGENT_ENROLLED SIGUSR1 /* first_start.h */
+#define AGENT_ENROLLED SIGUSR1 /* first_start.h, sync/sync_handover.h */
 
 /* Blocks SIGTERM, SIGINT and AGENT_ENROLLED, and puts them into @out. */
 void agent_block_signals(sigset_t *out);

@@ -48,6 +48,10 @@ struct keep_selector {
 struct keep_selector keep_selector_of(enum keep_selector_kind kind,
                                       const char *scope, const char *text);
 
+/* The format of a field that selects only in one bucket. A device that has
+ * changed hands may keep the same subject for two owners. */
+#define KEEP_FIELD_IN_BUCKET "%.*s/%s"
+
 /* An object that is compared with many selectors. It starts zeroed. */
 struct keep_candidate {
     struct buf name; /* "BUCKET/KEY" as the cluster would get it */

@@ -11,6 +11,7 @@
 #include "cli/devices/edge_fetch.h"
 #include "cli/devices/edge_gather.h"
 #include "cli/devices/edge_groups.h"
+#include "cli/devices/edge_move.h"
 #include "cli/devices/edge_send.h"
 #include "cli/devices/edge_update.h"
 #include "cli/frame/answer.h"
@@ -34,9 +35,9 @@ static const struct config_row table[] = {
         "fetch: take only the keys that begin with TEXT after the device's own "
         "prefix."),
     ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
-        "enroll, group, send: encrypt for this public key, so that no server "
-        "can "
-        "read the objects. `godwit identity add` makes a key pair. Required "
+        "enroll, group, move, send: encrypt for this public key, so that no "
+        "server can read the objects. `godwit identity add` makes a key pair. "
+        "Required "
         "except with --seal cluster. Give a second one as a spare: without a "
         "key, the objects are lost."),
     ROW("seal", STRING, seal, "end-to-end", 0, 0, "end-to-end|age|cluster",
@@ -79,7 +80,7 @@ static const struct config_row table[] = {
         "policy: replace the whole policy by FILE ('-' is standard input)."),
     ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
     ROW("key", STRING, key, NULL, 0, 0, "FILE",
-        "sign, send: the file with the signing key, made by keygen."),
+        "move, sign, send: the file with the signing key, made by keygen."),
     ROW("version", STRING, version, NULL, 0, 0, "N.N.N",
         "sign: the release's version. A device installs a release only if it "
         "is newer than the version that the device runs."),
@@ -290,6 +291,9 @@ static const char *kind_of_row(const struct json_node *d)
     if (answer_bool(d, "overdue?")) {
         return "overdue devices";
     }
+    if (edge_move_is_unconfirmed(d)) {
+        return "devices that are changing hands";
+    }
     if (!answer_is(d, "report.source_error?", "") ||
         !answer_is(d, "report.delivery_error?", "") ||
         !answer_is(d, "report.set_aside_reason?", "") ||
@@ -317,6 +321,10 @@ static void print_rows(const struct json_node *page)
                     ago(now_ms, answer_u64(d, "seen_ms"), seen),
                     ago(now_ms, answer_u64(d, "report.oldest_ms?"), oldest)));
         fputs(print_update("", d) ? "" : "-", stdout);
+        if (edge_move_is_unconfirmed(d)) {
+            fputs("  changing hands", stdout);
+            answer_print_set(d, ": {report.handover_reason?}");
+        }
         answer_print_set(d, "  source down: {report.source_error?}");
         answer_print_set(d, "  cannot deliver: {report.delivery_error?}");
         answer_print_set(d, "  set aside: {report.set_aside_reason?}");
@@ -362,7 +370,7 @@ static void print_recipients(const struct json_node *d)
         printf("note          the settings have changed");
         answer_print_set(d, ", but {report.settings_error?}");
         printf("\n");
-    } else {
+    } else if (!edge_move_is_unconfirmed(d)) {
         print_unused_recipients(d);
     }
 }
@@ -422,6 +430,7 @@ static void print_device(const struct json_node *d)
                  "state         {state}\n"
                  "puts below    s3://{settings.bucket}/{settings.prefix}\n");
     answer_print_set(d, "group         {settings.group?}\n");
+    edge_move_print(d);
     answer_print_if(d, "settings.write_only?", "rights        write-only\n");
     print_recipients(d);
     answer_print_set(d, "made          {created_ms:time}\n");
@@ -796,10 +805,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return edge_update_sign(o, argv[2], err);
     }
     if (strcmp(verb, "move") == 0) {
-        return edge_change(
-            o, "/-/devices/move",
-            STRINGS("name", argv[2], "group", o->group != NULL ? o->group : ""),
-            NULL, err);
+        return edge_move(o, argv[2], err);
     }
     if (strcmp(verb, "show") == 0) {
         return edge_fetch_show_device(&o->common, argv[2], print_devices, err);
@@ -831,8 +837,10 @@ static const struct cli_verb verbs[] = {
     {"group NAME",
      "Create a group, or replace the defaults for its new devices."},
     {"move DEVICE",
-     "Change a device's group, and keep its prefix. Without --group, the "
-     "device leaves its group."},
+     "Change a device's group. With --key and --recipient, the device changes "
+     "hands, and gets the group's bucket, prefix and keys "
+     "(docs/operate/HANDOVER.md). Otherwise it keeps its own, so the group "
+     "must have its keys. Without --group, the device leaves its group."},
     {"policy [DEVICE] [show|clear]",
      "Control buffering, delivery and redaction. A policy "
      "(docs/operate/SETTINGS.md) "
@@ -845,8 +853,8 @@ static const struct cli_verb verbs[] = {
      "which part was delivered, is on its way, or is not there."},
     {"fetches [DEVICE]", "List the requests and triggers for recordings."},
     {"keygen FILE",
-     "Create a key that signs updates and parcels. This prints the public key "
-     "for the devices' --update-key, and needs no server."},
+     "Create a key that signs updates, parcels and handovers. This prints the "
+     "public key for the devices' --update-key, and needs no server."},
     {"sign PROGRAM", "Make a release file of the agent, without a server."},
     {"update --group NAME",
      "Offer an uploaded release to a group, and show the progress. See "

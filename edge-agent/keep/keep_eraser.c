@@ -1,6 +1,7 @@
 #include "edge-agent/keep/keep_eraser.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -90,18 +91,29 @@ static int describe(struct keep_eraser *e, const struct ring_object *o,
                                       .meta = o->meta,
                                       .meta_len = o->meta_len};
     struct intake_meta meta = {0};
-    int code = intake_meta_read(&view, &meta, err);
+    int code = sync_reference_name(e->keep->sync, &view, &out->name, err);
 
+    if (code == 0) {
+        code = intake_meta_read(&view, &meta, err);
+    }
     if (code != 0) {
         return code;
     }
+    const char *name = (const char *)out->name.data;
+
     for (size_t i = 0; i < meta.count; i++) {
+        char *in_bucket =
+            mem_printf(KEEP_FIELD_IN_BUCKET, (int)strcspn(name, "/"), name,
+                       meta.pairs[2 * i]);
+
         keep_candidate_add_field(out, meta.pairs[2 * i], meta.pairs[2 * i + 1]);
+        keep_candidate_add_field(out, in_bucket, meta.pairs[2 * i + 1]);
+        free(in_bucket);
     }
     intake_meta_free(&meta);
     out->delivered = o->entry.state == RING_DELIVERED ||
                      o->entry.id <= e->keep->era.reverted_max;
-    return sync_reference_name(e->keep->sync, &view, &out->name, err);
+    return 0;
 }
 
 static int remove_if_due(struct keep_eraser *e, const struct ring_object *o,

@@ -74,6 +74,19 @@ static void read_held_keys(const struct json_node *root, struct held_keys *out)
     }
 }
 
+static void read_handover(const struct json_node *n,
+                          struct device_handover *out)
+{
+    out->serial = json_u64_or(n, "serial", 0);
+    out->time_ms = json_u64_or(n, "time_ms", 0);
+    out->spool_end = json_u64_or(n, "spool_end", 0);
+    out->ring_end = json_u64_or(n, "ring_end", 0);
+    out->origin = copy_text(n, "origin");
+    JSON_EACH (place, n, "places") {
+        config_list_add(&out->places, mem_strdup(place->text));
+    }
+}
+
 static int load_parcels(const char *data, struct device_id *id, struct err *err)
 {
     int code =
@@ -104,6 +117,7 @@ static int load_device(const char *data, struct device_id *id, struct err *err)
         id->drop_outside = copy_text(root, "drop_outside");
         id->code_mark = copy_text(root, "code_mark");
         read_held_keys(root, &id->held);
+        read_handover(json_at(root, "handover"), &id->handover);
         if (*id->gateway == '\0' || id->number == 0) {
             code = err_set(err, ERR_CORRUPT, "device.json names no gateway");
         }
@@ -168,6 +182,8 @@ void device_id_free(struct device_id *id)
     free(id->moved_to);
     free(id->drop_outside);
     free(id->code_mark);
+    free(id->handover.origin);
+    names_free(id->handover.places.items, id->handover.places.count);
     *id = (struct device_id){0};
 }
 
@@ -260,6 +276,25 @@ static void put_held_keys(const struct held_keys *keys, struct json_writer *w)
     json_write_end(w);
 }
 
+static void put_handover(const struct device_handover *h, struct json_writer *w)
+{
+    if (h->origin == nullptr) {
+        return;
+    }
+    json_write_object(w, "handover");
+    json_write_u64(w, "serial", h->serial);
+    json_write_u64(w, "time_ms", h->time_ms);
+    json_write_u64(w, "spool_end", h->spool_end);
+    json_write_u64(w, "ring_end", h->ring_end);
+    json_write_text(w, "origin", h->origin);
+    json_write_array(w, "places");
+    for (size_t i = 0; i < h->places.count; i++) {
+        json_write_text(w, nullptr, h->places.items[i]);
+    }
+    json_write_end(w);
+    json_write_end(w);
+}
+
 static int save_parcels(const char *data, const struct device_id *id,
                         struct err *err)
 {
@@ -302,6 +337,7 @@ int device_id_save(const char *data, const struct device_id *id,
         code = save_parcels(data, id, err);
     }
     put_held_keys(&id->held, &w);
+    put_handover(&id->handover, &w);
     json_write_u64(&w, "number", id->number);
     json_write_finish(&w);
     buf_char(&device, '\n');

@@ -3,11 +3,12 @@
  *     key.pem        its key (mode 0600); never leaves the device
  *     cert.pem       its certificate, renewed in time (cert_time.h)
  *     ca.pem         the cluster's CA: the only authority it believes
- *     settings.json  the settings of its enrolment; only a new one changes them
+ *     settings.json  the settings of its enrolment, or of a later handover
  *     device.json    {"gateway":URL,"device":NAME,"number":N}, and "moved_from"
  *                    and "moved_to" after enroll --backlog move, or
  *                    "drop_outside" after --backlog drop; "code_mark";
- *                    "held_keys" and "held_last_id" if it had a backlog
+ *                    "held_keys" and "held_last_id" if it had a backlog;
+ *                    "handover" (struct device_handover) if it changed hands
  *
  * The folder comes whole or not at all: it is made as identity.new and renamed.
  * identity.new/key.pem stays when an enrolment fails half-way, so that the next
@@ -59,6 +60,19 @@ struct held_keys {
     uint64_t last_id; /* of their objects */
 };
 
+/* Few devices have had so many owners. The latest place then gives way. */
+#define DEVICE_ID_PLACES_MAX 32
+
+/* The last handover (fleet/handover.h). It is zeroed if there was none. */
+struct device_handover {
+    uint64_t serial;
+    uint64_t time_ms;             /* by the device's clock */
+    uint64_t spool_end, ring_end; /* The objects with lower ids came before. */
+    char *origin; /* the "BUCKET/PREFIX" of objects from before the enrolment */
+    struct config_list
+        places; /* each "BUCKET/PREFIX" that the device has had */
+};
+
 struct device_id {
     struct buf key, cert, ca; /* PEM */
     struct buf settings;      /* JSON; a NUL follows */
@@ -71,6 +85,7 @@ struct device_id {
     char *drop_outside;
     char *code_mark; /* a digest of its enrolment code's secret; may be NULL */
     struct held_keys held;
+    struct device_handover handover;
     /* The texts of parcel.kept and parcel.offered (parcel_state.h), or empty.
      */
     struct buf kept_parcel, offered_parcel;

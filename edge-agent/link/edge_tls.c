@@ -619,6 +619,7 @@ int edge_tls_cert_read(const struct buf *pem, struct edge_tls_cert *out,
         out->not_before_ms = time_ms(&crt.valid_from);
         out->not_after_ms = time_ms(&crt.valid_to);
         prim_sha256(crt.raw.p, crt.raw.len, out->fingerprint);
+        prim_sha256(crt.pk_raw.p, crt.pk_raw.len, out->key);
     }
     mbedtls_x509_crt_free(&crt);
     return code;

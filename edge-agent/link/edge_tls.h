@@ -89,6 +89,7 @@ int edge_tls_request_new(const struct buf *key, struct buf *request,
 struct edge_tls_cert {
     uint64_t not_before_ms, not_after_ms;
     uint8_t fingerprint[EDGE_TLS_FINGERPRINT];
+    uint8_t key[EDGE_TLS_FINGERPRINT]; /* the SHA-256 of its public key */
 };
 int edge_tls_cert_read(const struct buf *pem, struct edge_tls_cert *out,
                        struct err *err);

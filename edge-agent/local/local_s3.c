@@ -575,6 +575,24 @@ static int parse_path(struct request *r, struct err *err)
     return 0;
 }
 
+/* A program that names a former owner's place goes on, for the new owner. */
+static void follow_handover(struct request *r)
+{
+    const struct local_s3_options *o = &r->s3->options;
+    const char *name = (const char *)r->name.data;
+    const char *former = o->sync != nullptr
+                             ? sync_former_place(o->sync, name, r->name.len)
+                             : nullptr;
+    struct buf real = {};
+
+    if (former != nullptr &&
+        backlog_rename(former, o->below, name, r->name.len, &real)) {
+        buf_free(&r->name);
+        r->name = real;
+        r->bucket_len = strcspn(o->below, "/");
+    }
+}
+
 /* Replaces a relative name by the real one, once the device has a place. */
 static void resolve_name(struct request *r)
 {
@@ -677,6 +695,7 @@ static void on_begin(void *arg, struct http_exchange *x)
         return;
     }
     resolve_name(r);
+    follow_handover(r);
     if (r->bucket_len < r->name.len) {
         route_object(r);
     }

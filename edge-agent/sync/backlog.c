@@ -49,6 +49,39 @@ bool backlog_is_outside(const char *place, const char *key, size_t len)
            !backlog_is_relative(place, key, len);
 }
 
+const char *backlog_former_place(const struct device_id *id, const char *key,
+                                 size_t len)
+{
+    const struct config_list *places = &id->handover.places;
+    const char *found = nullptr;
+
+    for (size_t i = 0; i < places->count; i++) {
+        if (is_below(places->items[i], key, len) &&
+            (found == nullptr || strlen(places->items[i]) > strlen(found))) {
+            found = places->items[i];
+        }
+    }
+    return found;
+}
+
+char *backlog_own_prefix(const struct device_id *id, const char *prefix,
+                         const char *given)
+{
+    const struct config_list *places = &id->handover.places;
+
+    if (*given == '\0' || text_starts(given, prefix)) {
+        return mem_strdup(*given == '\0' ? prefix : given);
+    }
+    for (size_t i = 0; i < places->count; i++) {
+        const char *slash = strchr(places->items[i], '/');
+
+        if (slash != nullptr && text_starts(given, slash + 1)) {
+            return mem_printf("%s%s", prefix, given + strlen(slash + 1));
+        }
+    }
+    return nullptr;
+}
+
 /* Returns how many bytes a move takes from the start of @key. */
 static size_t origin_len(const char *from, const char *key, size_t len)
 {

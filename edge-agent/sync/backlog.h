@@ -37,6 +37,16 @@ enum backlog_fate { BACKLOG_ASK, BACKLOG_MOVE, BACKLOG_DROP };
 bool backlog_rename(const char *from, const char *to, const char *key,
                     size_t len, struct buf *out);
 
+/* Returns the longest place of those that @id had before it changed hands, if
+ * @key is below any, and otherwise NULL. */
+[[nodiscard]] const char *backlog_former_place(const struct device_id *id,
+                                               const char *key, size_t len);
+/* Returns the device's own --prefix @given, which may have been written for
+ * such a place, as it is below the present @prefix. Returns NULL if it is below
+ * none of them. The caller frees it. */
+[[nodiscard]] char *backlog_own_prefix(const struct device_id *id,
+                                       const char *prefix, const char *given);
+
 /* Returns true, and warns, if a move from @from to @to would give one name to
  * objects of different buckets in @s. It must then keep their whole names. */
 bool backlog_would_collide(struct spool *s, const char *from, const char *to);

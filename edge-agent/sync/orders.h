@@ -14,7 +14,8 @@
  * and a start repairs either file from the other.
  *
  * The policy is all that a device takes from later settings. It keeps the
- * recipients, seal mode, names setting, bucket and prefix of its enrolment.
+ * recipients, seal mode, names setting, bucket and prefix of its enrolment,
+ * unless it changes hands (sync_handover.h).
  *
  * Threads: the agent's loop.
  */

@@ -24,6 +24,7 @@
 #include "edge-agent/sync/answer_error.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
+#include "edge-agent/sync/sync_handover.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/sync/sync_listen.h"
 #include "edge-agent/sync/sync_live.h"
@@ -283,6 +284,11 @@ const char *sync_place(const struct sync *s)
     return s->place;
 }
 
+const char *sync_former_place(const struct sync *s, const char *key, size_t len)
+{
+    return backlog_former_place(&s->id, key, len);
+}
+
 int sync_cloud_name(const struct sync *s, const char *name, size_t len,
                     struct buf *out, struct err *err)
 {
@@ -303,13 +309,20 @@ int sync_cloud_name(const struct sync *s, const char *name, size_t len,
 int sync_first_name(const struct sync *s, const struct spool_object *o,
                     struct buf *out, struct err *err)
 {
-    const char *to = backlog_is_relative(s->place, o->key, o->key_len)
-                         ? s->place
-                         : s->id.moved_to;
-    const char *from = to == s->place ? "" : s->id.moved_from;
+    const char *origin = s->id.handover.origin;
+    const char *from = s->id.moved_from, *to = s->id.moved_to;
     struct buf moved = {0};
     int code;
 
+    /* A handover moves nothing, and no earlier move takes later objects. */
+    if (backlog_is_relative(s->place, o->key, o->key_len)) {
+        from = "";
+        to = origin != nullptr ? origin : s->place;
+    } else if (origin != nullptr &&
+               (!backlog_is_outside(s->below, o->key, o->key_len) ||
+                sync_former_place(s, o->key, o->key_len) != nullptr)) {
+        to = nullptr;
+    }
     if (!backlog_rename(from, to, o->key, o->key_len, &moved)) {
         return sync_cloud_name(s, o->key, o->key_len, out, err);
     }
@@ -667,6 +680,7 @@ static void make_flights(struct sync *s, const struct sync_options *o)
     s->reader = uplink_new(s->loop, &uo);
     s->listen = sync_listen_new(s, &uo);
     s->live = sync_live_new(s, &uo);
+    s->handover = sync_handover_new(s, o);
     s->backlog_headers =
         backlog_keys_headers(&s->id, &o->config->recipient, true);
     s->usual_headers =
@@ -725,6 +739,7 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
     }
     *id = (struct device_id){0};
     s->place = mem_printf("%s/%s", c->bucket, c->prefix);
+    s->below = o->below;
     if (s->memory.number != s->id.number) {
         s->memory = (struct sync_memory){.skew_ms = s->memory.skew_ms,
                                          .seen_ms = s->memory.seen_ms,
@@ -773,6 +788,7 @@ void sync_free(struct sync *s)
     if (s == NULL) {
         return;
     }
+    sync_handover_end(s->handover);
     sync_traffic_note(s);
     loop_timer_clear(&s->wake);
     for (size_t i = 0; i < SYNC_FLIGHTS; i++) {
@@ -837,4 +853,5 @@ void sync_status(struct sync *s, struct json_writer *w)
     sync_live_put(s->live, w);
     sync_update_put(s, w);
     sync_parcel_put(s, w);
+    sync_handover_put(s->handover, w);
 }

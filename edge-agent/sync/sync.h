@@ -52,6 +52,7 @@ struct sync_options {
     /* Kept. With --s3-endpoint, objects go to any S3 store (sync_s3.c) instead
      * of the cluster. With --update-key, updates are on (sync_update.h). */
     const struct agent_config *config;
+    const char *below;              /* kept; the device's "BUCKET/PREFIX" */
     const struct s3_keys *keys;     /* kept; for --s3-endpoint */
     const struct proxy *proxy;      /* kept; NULL: none */
     const struct seal_names *names; /* by which keys are sealed; NULL. Copied */
@@ -69,6 +70,8 @@ struct sync_options {
     struct unspooled (*unspooled)(void *arg);
     /* Lets the sources go on with a flush, and returns what they still owe. */
     struct unspooled_debt (*collect)(void *arg);
+    /* The same for a flush into the spool alone, which it first @begins. */
+    struct unspooled_debt (*drain)(void *arg, bool begins);
     void *arg;
 };
 
@@ -147,6 +150,9 @@ void sync_forget(struct sync *s, const void *arg); /* @done will not come */
 
 /* Returns "BUCKET/PREFIX", to which relative names belong (backlog.h). */
 const char *sync_place(const struct sync *s);
+/* Returns the place of a former owner that @key is below, or NULL. */
+[[nodiscard]] const char *sync_former_place(const struct sync *s,
+                                            const char *key, size_t len);
 /* Append "BUCKET/KEY" as the cluster has it: its names may be sealed. */
 int sync_cloud_name(const struct sync *s, const char *name, size_t len,
                     struct buf *out, struct err *err);

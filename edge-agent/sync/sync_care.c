@@ -15,6 +15,7 @@
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_refused.h"
+#include "edge-agent/sync/sync_handover.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/sync/sync_listen.h"
 #include "edge-agent/sync/sync_parcel.h"
@@ -90,6 +91,7 @@ static void put_report(struct sync *s, struct buf *b)
     json_write_u64(&w, KEEP_ABLE, sync_update_may_keep(s));
     json_write_u64(&w, KEEP_TIMES_ABLE, !sync_update_is_on_trial(s));
     sync_parcel_put(s, &w);
+    sync_handover_put(s->handover, &w);
     s->on_report(s->arg, &w);
     json_write_finish(&w);
 }
@@ -184,7 +186,8 @@ static bool take_settings(struct sync *s, const struct uplink_answer *a)
     }
     device_id_settings_free(&parsed);
     sync_succeeded(s);
-    if (sync_update_may_keep(s) || !keep_is_wanted((char *)json.data)) {
+    if ((sync_update_may_keep(s) || !keep_is_wanted((char *)json.data)) &&
+        !sync_handover_take(s->handover, &json)) {
         s->on_settings(s->arg, &json);
     }
     if (json.len == s->id.settings.len &&

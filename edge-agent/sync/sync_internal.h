@@ -111,6 +111,7 @@ struct sync {
     struct spool *spool;
     const char *data;
     char *place;                 /* "BUCKET/PREFIX" */
+    const char *below;           /* as in struct sync_options */
     const struct s3_keys *store; /* its keys; NULL: the cluster */
     bool snowball;         /* the store takes many small objects in one tar */
     bool unpacks;          /* the store has shown that it does */
@@ -157,6 +158,7 @@ struct sync {
     /* Both are NULL without an update key (sync_update.h, sync_parcel.h). */
     struct sync_update *update;
     struct sync_parcel *parcel;
+    struct sync_handover *handover;
     struct sync_download download;
     struct loop_timer wake;
     struct list_node waiters;

@@ -162,9 +162,11 @@ static bool add_piece(void *arg, const struct intake_what *what,
         f->bytes += strlen(o.pairs[i].name) + strlen(o.pairs[i].value);
     }
     if (sync_first_name(f->sync, &named, &name, nullptr) == 0) {
-        const char *slash = strchr((const char *)name.data, '/');
+        char *slash = strchr((char *)name.data, '/');
 
         CHECK(slash != nullptr);
+        *slash = '\0';
+        o.bucket = (const char *)name.data;
         o.key = slash + 1;
         f->count += batch_add(f->writer, &o, nullptr) == 0;
         f->bytes += name.len + sealed->len;

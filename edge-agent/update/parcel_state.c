@@ -193,6 +193,39 @@ int parcel_state_remove(const char *data, struct err *err)
     return code;
 }
 
+int parcel_state_retire(const char *data, struct device_id *id, struct err *err)
+{
+    [[gnu::cleanup(parcel_state_free)]] struct parcel_state state = {};
+    int code = parcel_state_load(data, id, nullptr, &state, err);
+
+    if (code == 0 && parcel_state_in_force(&state) == &state.held) {
+        buf_clear(&id->kept_parcel);
+        buf_append(&id->kept_parcel, state.held.text, state.held.len);
+        code = device_id_save(data, id, err);
+    }
+    return code == 0 ? parcel_state_remove(data, err) : code;
+}
+
+/* Nothing checks the signature of a kept parcel. This one outranks the former
+ * owner's, which a server could offer again if the device stays below its
+ * place, and gives way to all others. */
+void parcel_state_impose(const struct parcel *keys, struct device_id *id)
+{
+    [[gnu::cleanup(parcel_free)]] struct parcel former = {};
+    struct parcel p = *keys;
+
+    (void)parcel_parse(id->kept_parcel.data, id->kept_parcel.len, &former,
+                       nullptr);
+    buf_free(&id->offered_parcel);
+    buf_free(&id->kept_parcel);
+    if (p.recipient_count > 0) {
+        p.serial = former.serial + (former.serial < PARCEL_SERIAL_MAX);
+        p.place = former.serial != 0 ? former.place : "/";
+        parcel_statement(&p, &id->kept_parcel);
+        buf_str(&id->kept_parcel, "signature 00\n");
+    }
+}
+
 int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,
                       struct err *err)
 {

@@ -45,6 +45,12 @@ void parcel_state_carry_over(const char *data, struct device_id *next);
  * given the device the same number, so the file would count for that identity
  * too. */
 int parcel_state_remove(const char *data, struct err *err);
+/* For a handover. The first removes the file, after it has saved @id with the
+ * parcel whose recipients count. The second makes the recipients of @keys, if
+ * it has any, the kept ones of @id, which precede the device's own settings. */
+[[nodiscard]] int parcel_state_retire(const char *data, struct device_id *id,
+                                      struct err *err);
+void parcel_state_impose(const struct parcel *keys, struct device_id *id);
 /* Replaces the file atomically and durably. */
 int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,
                       struct err *err);

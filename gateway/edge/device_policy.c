@@ -493,9 +493,10 @@ static int put_policy(struct round *w, const struct meta_device *d,
     struct composed c = {.policy = NULL};
     int rc = compose(w, settings, old, group, &c, err);
 
-    if (rc == 0 && (is_edit(&w->change) || is_other(c.policy, old) ||
-                    strcmp(old_redaction, c.added) != 0 ||
-                    must_insist(w->r, present, before, report))) {
+    if (rc == 0 &&
+        (is_edit(&w->change) || w->change.row != nullptr ||
+         is_other(c.policy, old) || strcmp(old_redaction, c.added) != 0 ||
+         must_insist(w->r, present, before, report))) {
         *version = obedience_next_version(
             present, report != NULL ? report : before,
             era_of(w->r) != 0 ? w->r->time_ms / 1000 : 0);
@@ -517,6 +518,9 @@ static int make_command(struct round *w, const struct meta_device *d,
                         struct buf *settings, uint64_t *version,
                         struct err *err)
 {
+    const struct device_row *row = w->change.row;
+    const char *text =
+        row != nullptr ? (const char *)row->settings.data : d->settings;
     const char *present, *group;
     const struct json_node *old;
     struct json_tree *tree;
@@ -524,7 +528,7 @@ static int make_command(struct round *w, const struct meta_device *d,
 
     *version = 0;
     buf_clear(&w->r->command);
-    if (json_tree_read(d->settings, strlen(d->settings), &tree, err) != 0) {
+    if (json_tree_read(text, strlen(text), &tree, err) != 0) {
         return err_wrap(err, ERR_CORRUPT, "settings");
     }
     old = json_tree_root(tree);
@@ -544,7 +548,8 @@ static int make_command(struct round *w, const struct meta_device *d,
     if (rc == 0 && (*version != 0 || strcmp(group, present) != 0)) {
         const struct command_device next = {
             .name = bytes_of(d->name),
-            .policy = bytes_of(d->policy),
+            .policy =
+                row != nullptr ? bytes_of_buf(&row->iam) : bytes_of(d->policy),
             .settings = bytes_of((const char *)settings->data)};
         device_row_command(d, &next, w->r->time_ms, &w->r->command);
     }
@@ -590,6 +595,16 @@ int device_policy_change(struct request *r, const char *device,
         }
     }
     return rc;
+}
+
+int device_policy_replace(struct request *r, const struct meta_device *d,
+                          const struct device_row *row, struct ended *ended,
+                          struct err *err)
+{
+    uint64_t version;
+
+    return try_change(r, d, &(struct device_change){.row = row, .ended = ended},
+                      &version, err);
 }
 
 /* The group's policy may change between reading it and storing the device's

@@ -26,6 +26,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct device_row;
 struct ended;
 struct err;
 struct json_node;
@@ -39,6 +40,7 @@ struct device_change {
     const struct json_node *patch; /* instead of @own: base/json/json_merge.h */
     const char *group;             /* "" for none */
     const struct json_node *report; /* that has come, but is not stored yet */
+    const struct device_row *row;   /* see device_policy_replace */
     struct ended *ended; /* learns what the change ends; may be NULL */
 };
 
@@ -59,6 +61,12 @@ int device_policy_check_members(struct request *r, const char *group,
 int device_policy_change(struct request *r, const char *device,
                          const struct device_change *change, uint64_t *version,
                          struct err *err);
+/* Replaces @d by @row, together with a new version of the policy that follows
+ * from @row. Returns ERR_PRECONDITION if @d has changed since it was read. */
+[[nodiscard]] int device_policy_replace(struct request *r,
+                                        const struct meta_device *d,
+                                        const struct device_row *row,
+                                        struct ended *ended, struct err *err);
 /* Brings the policy of @device up to date with its group and its bucket. */
 int device_policy_renew(struct request *r, const char *device,
                         struct ended *ended, struct err *err);

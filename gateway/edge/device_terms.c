@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_merge.h"
 #include "base/json/json_tree.h"
@@ -12,6 +13,7 @@
 #include "base/text.h"
 #include "crypto/seal/seal_key.h"
 #include "crypto/seal/seal_name.h"
+#include "fleet/handover.h"
 #include "gateway/s3/sealed/edge_open.h"
 #include "meta/command/revision.h"
 #include "meta/meta.h"
@@ -270,17 +272,21 @@ void device_terms_put(const struct device_terms *t, struct buf *out)
     json_write_finish(&w);
 }
 
+bool device_may_read(const char *iam)
+{
+    return strstr(iam, "\"s3:GetObject\"") != NULL;
+}
+
 char *device_terms_of(const char *iam, const char *settings)
 {
     struct json_tree *tree = json_tree_of(settings);
     const struct json_node *s = json_tree_root(tree);
-    struct device_terms t = {
-        .bucket = json_text_or(s, "bucket", ""),
-        .prefix = json_text_or(s, "prefix", ""),
-        .seal = json_text_or(s, "format", "end-to-end"),
-        .may_read = strstr(iam, "\"s3:GetObject\"") != NULL,
-        .names = json_is_true(s, "names"),
-        .write_only = json_is_true(s, "write_only")};
+    struct device_terms t = {.bucket = json_text_or(s, "bucket", ""),
+                             .prefix = json_text_or(s, "prefix", ""),
+                             .seal = json_text_or(s, "format", "end-to-end"),
+                             .may_read = device_may_read(iam),
+                             .names = json_is_true(s, "names"),
+                             .write_only = json_is_true(s, "write_only")};
     struct buf out = {0};
 
     if (!is_for_cluster(&t)) {
@@ -291,34 +297,94 @@ char *device_terms_of(const char *iam, const char *settings)
     return (char *)out.data;
 }
 
-static void put_iam(const struct device_terms *t, struct buf *out)
+/* A @place has the members "bucket", "prefix" and "write_only". */
+static void put_resource(struct json_writer *w, const char *name,
+                         const struct json_node *place)
 {
-    struct json_writer w = json_write_start(out);
+    json_write_textf(w, name, RESOURCE, json_text_or(place, "bucket", ""),
+                     json_text_or(place, "prefix", ""));
+}
 
+static void put_allowance(struct json_writer *w, const struct json_node *place,
+                          bool may_read)
+{
+    json_write_object(w, NULL);
+    json_write_text(w, "Effect", "Allow");
+    json_write_array(w, "Action");
+    json_write_text(w, NULL, "s3:PutObject");
+    if (!json_is_true(place, "write_only")) {
+        json_write_text(w, NULL, "s3:DeleteObject");
+    }
+    json_write_text(w, NULL, "s3:AbortMultipartUpload");
+    json_write_text(w, NULL, "s3:ListMultipartUploadParts");
+    if (may_read) {
+        json_write_text(w, NULL, "s3:GetObject");
+    }
+    json_write_end(w);
+    put_resource(w, "Resource", place);
+    json_write_end(w);
+}
+
+/* It holds whatever a bucket's policy grants to devices. */
+static void begin_denial(struct json_writer *w)
+{
+    json_write_object(w, NULL);
+    json_write_text(w, "Effect", "Deny");
+    json_write_text(w, "Action", "s3:Delete*");
+}
+
+/* The deletions in the backlog of a former owner who allowed them still pass.
+ */
+static void put_write_only(struct json_writer *w,
+                           const struct json_node *settings)
+{
+    const char *prefix = json_text_or(settings, "prefix", "");
+    size_t exempt = 0;
+
+    begin_denial(w);
+    JSON_EACH (place, settings, HANDOVER_FORMER) {
+        if (json_is_true(place, "write_only") ||
+            (json_is_text(place, "bucket",
+                          json_text_or(settings, "bucket", "")) &&
+             text_starts(prefix, json_text_or(place, "prefix", "")))) {
+            continue;
+        }
+        if (exempt++ == 0) {
+            json_write_array(w, "NotResource");
+        }
+        put_resource(w, NULL, place);
+    }
+    if (exempt == 0) {
+        json_write_text(w, "Resource", "*");
+    } else {
+        json_write_end(w);
+    }
+    json_write_end(w);
+}
+
+void device_row_derive_rights(struct device_row *row, bool may_read)
+{
+    struct json_tree *tree = json_tree_of((const char *)row->settings.data);
+    const struct json_node *settings = json_tree_root(tree);
+    struct json_writer w = json_write_start(&row->iam);
+
+    CHECK(settings != nullptr);
     json_write_text(&w, "Version", "2012-10-17");
     json_write_array(&w, "Statement");
-    json_write_object(&w, NULL);
-    json_write_text(&w, "Effect", "Allow");
-    json_write_array(&w, "Action");
-    json_write_text(&w, NULL, "s3:PutObject");
-    if (!t->write_only) {
-        json_write_text(&w, NULL, "s3:DeleteObject");
+    put_allowance(&w, settings, may_read);
+    if (json_is_true(settings, "write_only")) {
+        put_write_only(&w, settings);
     }
-    json_write_text(&w, NULL, "s3:AbortMultipartUpload");
-    json_write_text(&w, NULL, "s3:ListMultipartUploadParts");
-    if (t->may_read) {
-        json_write_text(&w, NULL, "s3:GetObject");
-    }
-    json_write_end(&w);
-    json_write_textf(&w, "Resource", RESOURCE, t->bucket, t->prefix);
-    json_write_end(&w);
-    if (t->write_only) { /* whatever a bucket's policy grants to devices */
-        json_write_object(&w, NULL);
-        json_write_text(&w, "Effect", "Deny");
-        json_write_text(&w, "Action", "s3:Delete*");
-        json_write_text(&w, "Resource", "*");
+    JSON_EACH (place, settings, HANDOVER_FORMER) {
+        put_allowance(&w, place, false);
+        if (json_is_true(place, "write_only")) {
+            begin_denial(&w);
+            put_resource(&w, "Resource", place);
+            json_write_end(&w);
+        }
     }
     json_write_finish(&w);
+    json_tree_free(tree);
 }
 
 void device_row_free(struct device_row *row)
@@ -338,7 +404,6 @@ int device_row_make(struct store *store, const struct device_terms *t,
     if (rc != 0) {
         return rc;
     }
-    put_iam(t, &out->iam);
     w = json_write_start(&out->settings);
     json_write_text(&w, "bucket", t->bucket);
     json_write_text(&w, "prefix", t->prefix);
@@ -354,6 +419,7 @@ int device_row_make(struct store *store, const struct device_terms *t,
         device_copy_member(&w, signed_policy);
     }
     json_write_finish(&w);
+    device_row_derive_rights(out, t->may_read);
     if (out->settings.len > META_DEVICE_SETTINGS_MAX) {
         return err_set(
             err, ERR_BAD_INPUT,

@@ -75,6 +75,10 @@ struct device_row {
     struct buf iam, settings;
 };
 void device_row_free(struct device_row *row);
+/* Writes the IAM policy that follows from the settings of @row. It includes the
+ * former places of a device that changes hands (fleet/handover.h). */
+void device_row_derive_rights(struct device_row *row, bool may_read);
+[[nodiscard]] bool device_may_read(const char *iam);
 
 /* Fills the zeroed @out. @group is "" for none. @signed_policy, the member
  * "policy" of the device's present settings, may be NULL. Returns ERR_BAD_INPUT

@@ -12,6 +12,7 @@
 #include "fleet/habit.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_update.h"
@@ -105,7 +106,14 @@ static void tell_state(struct request *r, const struct json_node *report)
                      (unsigned long long)meta_device_floor(r->store->meta,
                                                            d.number, d.floor));
         tell_offer(r, &d, report);
-        tell_parcel(r, &d, report);
+        /* It would refuse its new group's parcel before it has changed hands.
+         */
+        if (handover_is_unconfirmed(handover_state_of(json_tree_root(settings),
+                                                      d.number, report))) {
+            reply_header(r, "x-godwit-parcel", "none");
+        } else {
+            tell_parcel(r, &d, report);
+        }
         json_tree_free(settings);
         meta_device_free(&d);
     }
@@ -128,6 +136,7 @@ static void make_command(struct request *r, const struct json_node *parsed)
         log_line(LOG_WARN, "could not give a policy a higher version", "device",
                  d.name, "err", err.text, NULL);
     }
+    device_handover_settle(r, &d, parsed);
     habit_read(d.report, &habit);
     habit_note(&habit, d.seen_ms, r->time_ms);
     before = json_tree_of(d.report);

@@ -11,11 +11,13 @@
 #include "fleet/batch.h"
 #include "fleet/edge_policy.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/live/live_hub.h"
 #include "meta/tables/devices/meta_device.h"
+#include "store/documents/s3_names.h"
 #include "store/identity/access.h"
 
 static const char *metadata_of(const struct batch_object *o, const char *name)
@@ -71,6 +73,18 @@ void edge_live_stored(struct request *r, const struct batch_object *o,
 }
 
 /* A piece needs the right that its object will need, or it is left out. */
+static void take_piece(struct request *r, const struct batch_object *o,
+                       const char *bucket)
+{
+    const char *why;
+
+    if ((o->flags & ~BATCH_SEALED) == 0 && s3_bucket_name_valid(bucket, &why) &&
+        strlen(o->key) <= META_KEY_MAX && text_utf8(o->key, strlen(o->key)) &&
+        edge_batch_may_put(r, o, bucket)) {
+        publish(r, o, bucket, LIVE_PIECE);
+    }
+}
+
 static int take_pieces(struct request *r, const char *bucket, struct err *err)
 {
     struct batch_reader reader;
@@ -81,13 +95,26 @@ static int take_pieces(struct request *r, const char *bucket, struct err *err)
         struct batch_object o;
 
         rc = batch_next(&reader, &o, &more, err);
-        if (rc == 0 && more && (o.flags & ~BATCH_SEALED) == 0 &&
-            strlen(o.key) <= META_KEY_MAX && text_utf8(o.key, strlen(o.key)) &&
-            edge_batch_may_put(r, &o, bucket)) {
-            publish(r, &o, bucket, LIVE_PIECE);
+        if (rc == 0 && more) {
+            take_piece(r, &o, o.bucket != nullptr ? o.bucket : bucket);
         }
     }
     return rc;
+}
+
+static bool is_followed(const void *arg, const char *bucket, const char *prefix)
+{
+    const struct request *r = arg;
+
+    return live_hub_is_followed(r->gateway->live, bucket, prefix);
+}
+
+/* The former owner may follow until the device has changed hands. */
+static bool is_followed_by_former(struct request *r,
+                                  const struct meta_device *d)
+{
+    return device_handover_any_former(d, is_followed, r) &&
+           handover_is_unconfirmed(device_handover_state(d));
 }
 
 static void answer(struct request *r, const struct meta_device *d)
@@ -96,7 +123,7 @@ static void answer(struct request *r, const struct meta_device *d)
     char *prefix = device_setting(d, "prefix");
     struct err err = {};
 
-    if (!live_hub_is_followed(r->gateway->live, bucket, prefix)) {
+    if (!is_followed(r, bucket, prefix) && !is_followed_by_former(r, d)) {
         reply(r, 204);
     } else if (r->op == S3_OP_EdgeLive && take_pieces(r, bucket, &err) != 0) {
         edge_error(r, 400, "%s", err.text);

@@ -88,6 +88,8 @@ enum route_flag {
     X(POST, "/-/devices/policy", AdminDevicePolicy, admin_device_policy,       \
       ROUTE_BODY)                                                              \
     X(POST, "/-/devices/move", AdminDeviceMove, admin_device_move, 0)          \
+    X(POST, "/-/devices/handover", AdminDeviceHandover, admin_device_handover, \
+      ROUTE_JSON)                                                              \
     X(POST, "/-/devices/fetches", AdminFetch, admin_fetch, ROUTE_JSON)         \
     X(GET, "/-/devices/fetches", AdminFetches, admin_fetches, 0)               \
     X(DELETE, "/-/devices/fetches", AdminFetchCancel, admin_fetch_cancel, 0)   \

@@ -14,6 +14,7 @@
 #include "base/units.h"
 #include "fleet/agent_needs.h"
 #include "fleet/habit.h"
+#include "fleet/handover.h"
 #include "fleet/key_id.h"
 #include "fleet/obedience.h"
 #include "meta/meta.h"
@@ -151,6 +152,28 @@ static bool has_foreign_policy(const struct reported *r, struct buf *why)
     return figure(r, "policy_version") != 0 &&
            obedience_of(json_at(r->settings, "policy"), r->report) ==
                OBEDIENCE_FOREIGN;
+}
+
+static bool is_in_state(const struct reported *r, enum handover_state state,
+                        struct buf *why)
+{
+    char reason[REASON_MAX + 1];
+
+    json_copy_text(r->report, "handover_reason", reason, sizeof reason);
+    name_make_printable(reason);
+    buf_str(why, reason);
+    return handover_state_of(r->settings, r->device->number, r->report) ==
+           state;
+}
+
+static bool is_changing_hands(const struct reported *r, struct buf *why)
+{
+    return is_in_state(r, HANDOVER_CHANGING, why);
+}
+
+static bool has_refused_handover(const struct reported *r, struct buf *why)
+{
+    return is_in_state(r, HANDOVER_REFUSED, why);
 }
 
 static bool has_old_agent(const struct reported *r, struct buf *why)
@@ -378,6 +401,15 @@ static const struct alarm_kind parcel_failed_alarm = {
     "A device has refused a parcel, or cannot store its files.",
     "Run godwit edge send --group NAME for the reasons. Remove the cause, and "
     "repeat the offer with --share."};
+static const struct alarm_kind changing_hands_alarm ALARM_IS_ADVICE = {
+    "device-changing-hands",
+    "A device is changing hands, and its data may still be its former owner's.",
+    "Wait for its next report, or run godwit-edge flush on it."};
+static const struct alarm_kind handover_refused_alarm = {
+    "device-handover-refused",
+    "A device that is changing hands has refused its order, so its data is "
+    "still its former owner's.",
+    "Remove the cause, and repeat godwit edge move with the device's key."};
 
 static const struct trouble {
     /* Members of the report: a number that is above 0, and its reason. */
@@ -385,6 +417,7 @@ static const struct trouble {
     /* Or else a test, which may append a reason to @why. */
     bool (*test)(const struct reported *r, struct buf *why);
     const struct alarm_kind *alarm;
+    bool needs_no_report;
 } troubles[] = {
     {.test = has_lost, .alarm = &data_lost_alarm},
     {.test = has_unplanned_loss, .alarm = &loss_unplanned_alarm},
@@ -407,6 +440,10 @@ static const struct trouble {
      .reason = "delivery_error",
      .alarm = &cannot_deliver_alarm},
     {.test = has_foreign_policy, .alarm = &policy_unknown_alarm},
+    {.test = is_changing_hands,
+     .alarm = &changing_hands_alarm,
+     .needs_no_report = true},
+    {.test = has_refused_handover, .alarm = &handover_refused_alarm},
     {.test = seals_to_lost_key, .alarm = &key_lost_alarm},
     {.test = has_old_agent, .alarm = &agent_too_old_alarm},
     {.test = has_endless_trigger, .alarm = &trigger_endless_alarm},
@@ -483,8 +520,10 @@ static void note_troubles(struct meta *m, const struct meta_device *d,
         holdings = json_tree_of(r.kept.holdings);
         r.holdings = json_tree_root(holdings);
     }
-    for (size_t t = 0; report != NULL && t < TROUBLES; t++) {
-        note_device(&troubles[t], &r, &affected[t]);
+    for (size_t t = 0; t < TROUBLES; t++) {
+        if (report != NULL || troubles[t].needs_no_report) {
+            note_device(&troubles[t], &r, &affected[t]);
+        }
     }
     json_tree_free(holdings);
     meta_kept_free(&r.kept);
@@ -502,7 +541,7 @@ static int read_reports(struct store *store, struct affected *affected,
 
     walk.local = true;
     for (; (d = device_walk_next(&walk)) != NULL; ++*total) {
-        if (d->state == META_DEVICE_ENROLLED && d->report != NULL) {
+        if (d->state == META_DEVICE_ENROLLED) {
             note_troubles(store->meta, d, &key, affected);
         }
     }

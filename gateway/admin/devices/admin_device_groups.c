@@ -17,6 +17,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/admin_devices.h"
 #include "gateway/admin/devices/enrolment_notices.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/device_update.h"
@@ -273,19 +274,31 @@ int admin_device_group_remove(struct request *r, struct err *err)
 
 /* ---- membership ---- */
 
+static int validate_move(struct request *r, const struct meta_device *d,
+                         const char *group, struct err *err)
+{
+    [[gnu::cleanup(meta_device_group_free)]] struct meta_device_group g = {};
+    int rc = device_handover_validate_idle(d, err);
+
+    if (rc != 0 || *group == '\0') {
+        return rc;
+    }
+    rc = admin_device_group_find(r, group, &g, err);
+    return rc != 0 ? rc : device_handover_validate_move(r->store, d, &g, err);
+}
+
 /* Without ?group, or with an empty one, the device leaves its group. */
 int admin_device_move(struct request *r, struct err *err)
 {
     struct ended ended = {.fields = NULL};
     const struct device_change change = {.ended = &ended,
                                          .group = admin_param_text(r, "group")};
-    struct meta_device_group group = {.policy = NULL};
     struct meta_device d = {.policy = NULL};
     uint64_t version;
     int rc = admin_device_find(r, admin_param(r, "name"), &d, err);
 
-    if (rc == 0 && *change.group != '\0') {
-        rc = admin_device_group_find(r, change.group, &group, err);
+    if (rc == 0) {
+        rc = validate_move(r, &d, change.group, err);
     }
     if (rc == 0) {
         rc = device_policy_check_agents(r, &d, &change, err);
@@ -297,7 +310,6 @@ int admin_device_move(struct request *r, struct err *err)
         rc = device_policy_renew(r, d.name, &ended, err);
     }
     ended_finish(&ended, r->json);
-    meta_device_group_free(&group);
     meta_device_free(&d);
     return admin_device_error(r, rc, err);
 }

@@ -23,6 +23,7 @@
 #include "fleet/obedience.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/enrolment_notices.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_prefix.h"
 #include "gateway/edge/device_terms.h"
@@ -334,7 +335,11 @@ static int store_device(struct request *r, const struct asked *a,
             r, &old, &(struct device_change){.group = a->group}, err);
     }
     if (rc == 0 && exists) {
+        rc = device_handover_validate_idle(&old, err);
+    }
+    if (rc == 0 && exists) {
         edge_seal_mode_inherit(&old, &row.settings);
+        device_handover_inherit(&old, &row);
         rc = check_move(r->store, &old, &row, err);
     }
     rc = rc == 0 && !exists ? device_name_check_new(a->name, err) : rc;
@@ -426,8 +431,18 @@ static const char *policy_state(const struct meta_device *d)
 static void device_json(struct request *r, const struct meta_device *d,
                         struct json_writer *w)
 {
+    static const char *const handover_states[] = {
+        [HANDOVER_NONE] = "none",
+        [HANDOVER_CHANGING] = "changing",
+        [HANDOVER_REFUSED] = "refused",
+        [HANDOVER_DONE] = "done"};
+    char key[2 * META_FINGERPRINT + 1];
+
     json_write_object(w, NULL);
     json_write_text(w, "name", d->name);
+    json_write_text(
+        w, "key_sha256",
+        d->number != 0 ? text_hex(d->fingerprint, META_FINGERPRINT, key) : "");
     json_write_u64(w, "number", d->number);
     json_write_text(w, "state", state_name(d->state));
     json_write_u64(w, "created_ms", d->created_ms);
@@ -440,6 +455,8 @@ static void device_json(struct request *r, const struct meta_device *d,
                    meta_device_floor(r->store->meta, d->number, d->floor));
     json_write_text(w, "policy", d->policy);
     json_write_text(w, "policy_state", policy_state(d));
+    json_write_text(w, "handover_state",
+                    handover_states[device_handover_state(d)]);
     json_write_raw(w, "settings", "%s", d->settings);
     habit_strip(d->report != NULL ? d->report : "null",
                 json_write_value(w, "report"));

@@ -16,8 +16,10 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/admin_devices.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/http/admin_input.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
@@ -388,6 +390,24 @@ static bool can_keep(const struct meta_device *d)
     return need.fit == AGENT_OBEYS;
 }
 
+static void note_former_owner(struct request *r, const struct meta_device *d,
+                              uint64_t since_ms)
+{
+    struct json_tree *settings = json_tree_of(d->settings);
+    struct json_tree *report = json_tree_of(d->report);
+
+    if (json_first(json_tree_root(settings), HANDOVER_FORMER) != nullptr &&
+        (handover_is_unconfirmed(device_handover_state(d)) ||
+         since_ms < json_u64_or(json_tree_root(report), "handover_ms", 0))) {
+        notices_add(r,
+                    "what %s recorded before it changed hands goes to its "
+                    "former owner's bucket and prefix",
+                    d->name);
+    }
+    json_tree_free(settings);
+    json_tree_free(report);
+}
+
 static int check_device(struct request *r, const struct asked *a,
                         struct err *err)
 {
@@ -407,6 +427,7 @@ static int check_device(struct request *r, const struct asked *a,
                      d.name);
     } else {
         rc = check_prefix(r->store->meta, &d, a->prefix, err);
+        note_former_owner(r, &d, a->since_ms);
     }
     meta_device_free(&d);
     return rc;

@@ -72,6 +72,13 @@ ADMIN_INPUTS(AdminDeviceMove,
         NAME,
         IN_TEXT("group", "Without one, the device leaves its group")));
 
+ADMIN_INPUTS(AdminDeviceHandover,
+    MEMBERS(
+        NAME,
+        IN_REQUIRED("group", "The new owner's"),
+        IN_REQUIRED("order", "The document of docs/internals/WIRE.md"),
+        IN_REQUIRED("signature", "Of the order, in hexadecimal")));
+
 ADMIN_INPUTS(AdminDevicePolicy,
     PARAMS(
         IN_TEXT("name", "Give one of name, group and all"),

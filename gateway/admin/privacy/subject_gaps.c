@@ -17,6 +17,7 @@
 #include "fleet/readings_name.h"
 #include "gateway/admin/privacy/kept_census.h"
 #include "gateway/admin/privacy/successors.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_terms.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/meta_device.h"
@@ -317,14 +318,25 @@ bool subject_counts_devices(const struct meta_erase *e)
     return e->selector == META_ERASE_PREFIX || !is_of_keys(e);
 }
 
+static bool meets(const void *erase, const char *bucket, const char *prefix)
+{
+    const struct meta_erase *e = erase;
+
+    return strcmp(bucket, e->bucket) == 0 &&
+           (text_starts(prefix, e->key) || text_starts(e->key, prefix));
+}
+
 /* Returns true if @d may deliver objects that @e selects. */
 static bool delivers_to(const struct meta_device *d, const struct meta_erase *e)
 {
+    char *bucket = device_setting(d, "bucket");
     char *prefix = device_setting(d, "prefix");
-    bool meets = text_starts(prefix, e->key) || text_starts(e->key, prefix);
+    bool reaches =
+        meets(e, bucket, prefix) || device_handover_any_former(d, meets, e);
 
+    free(bucket);
     free(prefix);
-    return meets && device_setting_is(d, "bucket", e->bucket) &&
+    return reaches &&
            (device_of(e) == nullptr || strcmp(d->name, device_of(e)) == 0);
 }
 

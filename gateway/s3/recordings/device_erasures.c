@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "fleet/handover.h"
 #include "fleet/keep_orders.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
@@ -65,11 +66,36 @@ void device_erasures_add_rules(const struct store_policy *policy,
 static struct meta_erasures_query query_of(const struct meta_device *d,
                                            const struct json_tree *settings)
 {
+    const bool has_former =
+        json_first(json_tree_root(settings), HANDOVER_FORMER) != nullptr;
+    struct json_tree *report = json_tree_of(has_former ? d->report : nullptr);
+    /* A device may have gone back to an agent that knows no such fields. */
+    const bool scopes =
+        json_at(json_tree_root(report), HANDOVER_SERIAL) != nullptr;
+
+    json_tree_free(report);
     return (struct meta_erasures_query){
         .device = d->name,
+        .settings = has_former ? d->settings : nullptr,
+        .scopes_subjects = scopes,
         .bucket = json_text_or(json_tree_root(settings), "bucket", ""),
         .prefix = json_text_or(json_tree_root(settings), "prefix", ""),
         .max = KEEP_ERASURES_MAX};
+}
+
+static struct keep_selector selector_for(const struct meta_erasures_query *q,
+                                         const struct meta_erase *e)
+{
+    if (!q->scopes_subjects || e->selector != META_ERASE_SUBJECT) {
+        return device_erasures_selector(e);
+    }
+    char *field = mem_printf(KEEP_FIELD_IN_BUCKET, (int)strlen(e->bucket),
+                             e->bucket, e->field);
+    const struct keep_selector s =
+        keep_selector_of(KEEP_BY_SUBJECT, field, e->value);
+
+    free(field);
+    return s;
 }
 
 /* @with_locked also finds those that it has confirmed but for locked objects.
@@ -104,8 +130,8 @@ static int find_unconfirmed(struct meta *m, uint64_t number, bool with_locked,
         out->upto = q.upto;
     }
     for (size_t i = 0; i < out->count; i++) {
-        out->items[i] = (struct keep_erasure){
-            list[i].id, list[i].created_ms, device_erasures_selector(&list[i])};
+        out->items[i] = (struct keep_erasure){list[i].id, list[i].created_ms,
+                                              selector_for(&q, &list[i])};
         out->upto = list[i].id;
     }
     meta_erase_free_all(list, out->count);
@@ -151,6 +177,47 @@ static int find_retentions(struct meta *m, const struct meta_erasures_query *q,
     return rc;
 }
 
+/* Two places in one bucket can have the same rules. */
+static int add_retention(struct keep_erasures *e,
+                         const struct keep_retention *rule, struct err *err)
+{
+    for (size_t i = 0; i < e->retention_count; i++) {
+        const struct keep_retention *known = &e->retentions[i];
+
+        if (memcmp(known->selector.digest, rule->selector.digest,
+                   KEEP_DIGEST) == 0 &&
+            known->minimum_ms == rule->minimum_ms &&
+            known->maximum_ms == rule->maximum_ms &&
+            known->hold == rule->hold) {
+            return 0;
+        }
+    }
+    if (e->retention_count == KEEP_RETENTIONS_MAX) {
+        return err_set(err, ERR_LIMIT,
+                       "more than %d rules of retention reach the device and "
+                       "its former places",
+                       KEEP_RETENTIONS_MAX);
+    }
+    e->retentions[e->retention_count++] = *rule;
+    return 0;
+}
+
+static int add_former_retentions(struct meta *m, const struct json_node *place,
+                                 struct keep_erasures *out, struct err *err)
+{
+    const struct meta_erasures_query q = {
+        .bucket = json_text_or(place, "bucket", ""),
+        .prefix = json_text_or(place, "prefix", "")};
+    struct keep_erasures *its = mem_alloc(sizeof *its);
+    int rc = find_retentions(m, &q, its, err);
+
+    for (size_t i = 0; rc == 0 && i < its->retention_count; i++) {
+        rc = add_retention(out, &its->retentions[i], err);
+    }
+    free(its);
+    return rc;
+}
+
 /* The rules are read last, so a hold that preceded an erasure is among them. */
 int device_erasures_write(struct store *store, const struct meta_device *d,
                           struct json_writer *w, struct err *err)
@@ -165,6 +232,11 @@ int device_erasures_write(struct store *store, const struct meta_device *d,
     }
     if (rc == 0) {
         rc = find_retentions(store->meta, &q, e, err);
+    }
+    JSON_EACH (place, json_tree_root(settings), HANDOVER_FORMER) {
+        if (rc == 0) {
+            rc = add_former_retentions(store->meta, place, e, err);
+        }
     }
     if (rc == 0) {
         e->created_ms = d->created_ms;

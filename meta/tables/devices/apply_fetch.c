@@ -414,8 +414,10 @@ int fetch_wake_bucket(struct step *s, struct command_bytes bucket)
 {
     /* clang-format off */
     return step_run(
-        s, SQL("UPDATE device_kept SET changed = ?2 WHERE ?1 = (SELECT "
-               SQL_DEVICE_SETTING("bucket") " FROM device d"
+        s, SQL("UPDATE device_kept SET changed = ?2 WHERE (SELECT ?1 = "
+               SQL_DEVICE_SETTING("bucket") " OR ?1 IN (SELECT"
+               " json_extract(value, '$.bucket') FROM " SQL_DEVICE_FORMER ")"
+               " FROM device d"
                " WHERE d.number = device_kept.number AND d.number <> 0)",
                TEXT(bucket), U64(s->id)));
     /* clang-format on */

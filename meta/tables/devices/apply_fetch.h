@@ -17,6 +17,10 @@ struct step;
     "iif(json_valid(CAST(settings AS TEXT))," \
     " json_extract(CAST(settings AS TEXT), '$." path "'), NULL)"
 
+/* The table of its former places (fleet/handover.h), which only a cluster of
+ * format 15 has. */
+#define SQL_DEVICE_FORMER "json_each(" SQL_DEVICE_SETTING("handover.former") ")"
+
 /* Makes meta_orders_changed name the device. */
 int fetch_wake_device(struct step *s, struct command_bytes name);
 /* The same for all devices of a bucket. */

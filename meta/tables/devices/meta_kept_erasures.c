@@ -21,21 +21,30 @@ _Static_assert(META_ERASE_PREFIX == 3 && META_ERASE_SUBJECT == 4 &&
     " OR (" selector " <= 3 AND " STARTS(key, prefix) ")"             \
     " OR (" selector " = 3 AND " STARTS(prefix, key) "))"
 
-#define ERASURES_OF_DEVICE                                               \
-    "SELECT id, created, selector, bucket, key, field, value FROM erasure" \
-    " WHERE id > ?1 AND id <= ?2 AND bucket = ?3 AND (state = ?4) = ?5 AND " \
-    CONCERNS("selector", "key", "value", "?6", "CAST(?7 AS BLOB)")       \
+#define FORMER(member) "json_extract(f.value, '$." member "')"
+#define FORMER_PREFIX "CAST(" FORMER("prefix") " AS BLOB)"
+
+#define ERASURES_OF_DEVICE                                                \
+    "SELECT id, created, selector, bucket, key, field, value FROM erasure e" \
+    " WHERE id > ?1 AND id <= ?2 AND (state = ?4) = ?5 AND (bucket = ?3 AND " \
+    CONCERNS("selector", "key", "value", "?6", "CAST(?7 AS BLOB)")        \
+    " OR EXISTS (SELECT 1 FROM json_each(?9, '$.handover.former') f WHERE " \
+    FORMER("bucket") " = e.bucket AND "                                   \
+    CONCERNS("e.selector", "e.key", "e.value", "?6", FORMER_PREFIX) "))"  \
     " ORDER BY id LIMIT ?8"
 
 /* A rule that has ended stays among the holdings while it has objects. */
+#define HOLDS "json_array_length(holdings, '$.rules') > 0"
 #define KEEPERS_OF_ERASURE                                                \
     "SELECT name, settings, ifnull(mark, ''), state = ?1 FROM device"     \
-    " LEFT JOIN device_kept USING (number) WHERE number <> 0 AND ("       \
-    SQL_DEVICE_SETTING("policy.keeps") " IS 1"                            \
-    " OR json_array_length(holdings, '$.rules') > 0) AND "                \
+    " LEFT JOIN device_kept USING (number) WHERE number <> 0 AND (("      \
+    SQL_DEVICE_SETTING("policy.keeps") " IS 1 OR " HOLDS ") AND "         \
     SQL_DEVICE_SETTING("bucket") " = ?2 AND "                             \
     CONCERNS("?3", "CAST(?4 AS BLOB)", "?5", "name",                      \
              "CAST(ifnull(" SQL_DEVICE_SETTING("prefix") ", '') AS BLOB)") \
+    " OR EXISTS (SELECT 1 FROM " SQL_DEVICE_FORMER " f WHERE ("           \
+    FORMER("keeps") " OR " HOLDS ") AND " FORMER("bucket") " = ?2 AND "   \
+    CONCERNS("?3", "CAST(?4 AS BLOB)", "?5", "name", FORMER_PREFIX) "))"  \
     " ORDER BY name"
 /* clang-format on */
 
@@ -69,7 +78,8 @@ int meta_device_erasures_local(struct meta *m,
         m, READ_LOCAL, err,
         SQL(ERASURES_OF_DEVICE, U64(q->after), U64(q->upto), STRING(q->bucket),
             U64(META_ERASE_CANCELLED), U64(q->cancelled), STRING(q->device),
-            STRING(q->prefix), U64(q->max)));
+            STRING(q->prefix), U64(q->max),
+            STRING(q->settings != nullptr ? q->settings : "{}")));
 
     return QUERY_ROWS(rows, selection_row, selection_drop, out, count);
 }

@@ -1,8 +1,8 @@
 /* meta_kept_erasures.h: reads which erasures concern which keeping devices.
  *
  * An erasure concerns a device if it could select an object in the device's
- * place. One that a bucket's policy has made concerns none, because devices
- * apply the policy's maximum themselves.
+ * place, or in a former one (fleet/handover.h). One that a bucket's policy has
+ * made concerns none, because devices apply the policy's maximum themselves.
  *
  * Threads: any. The *_local functions read the local, possibly stale copy.
  */
@@ -18,6 +18,8 @@ int meta_newest_erasure_local(struct meta *m, uint64_t *id, struct err *err);
 
 struct meta_erasures_query {
     const char *device, *bucket, *prefix;
+    const char *settings; /* the device's, if they name former places */
+    bool scopes_subjects; /* for the caller: see KEEP_FIELD_IN_BUCKET */
     uint64_t after, upto; /* ids */
     bool cancelled;       /* it finds only those, or only the others */
     size_t max;

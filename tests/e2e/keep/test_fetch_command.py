@@ -151,7 +151,7 @@ def test_a_wait_for_a_group_outlasts_the_server(store, make_device):
     d = keep(make_device())
     record(d, "cam/", 10)
     d.stop()
-    edge(store, "group", "cars", "--bucket", "sensors", "--seal", "cluster")
+    edge(store, "group", "cars", "--bucket", "sensors", "--recipient", d.recipient)
     edge(store, "move", d.name, "--group", "cars")
     edge(store, "enroll", "unborn", "--group", "cars")
     process, _ = waiting(store, "--group", "cars")

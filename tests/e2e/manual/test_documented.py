@@ -150,11 +150,18 @@ def test_edge(machines, serve):
     m.sh("cp build/godwit-edge-real godwit-edge; godwit mb releases; "
          f"godwit edge group cams --bucket sensors --recipient {recipient}")
     shown = [m.run("UPDATES.md", command) for command in docs.commands["UPDATES.md"]]
-    assert shown[0].startswith("gwu1.") and "10%" in shown[-1]
+    signer = shown[0].split()[0]
+    assert signer.startswith("gwu1.") and "10%" in shown[-1]
     m.sh("mkdir models; echo 1 > models/detector.onnx")
     shown = [m.run("PARCELS.md", command, {"age1...": recipient})
              for command in docs.commands["PARCELS.md"]]
     assert "10%" in shown[0] and "detector.onnx" in shown[-1]
+    stop(agent)
+    agent = m.background("godwit-edge run --update-key " + signer)
+    m.until("godwit-edge flush")
+    shown = [m.run("HANDOVER.md", command, {"age1...": recipient}) for command in docs.commands["HANDOVER.md"]]
+    assert "s3://sensors/buyer/dev42/" in shown[-1]
+    m.until("godwit-edge flush && godwit edge show dev42 | grep 'changed hands'")
     m.run(DEVICES, "godwit edge revoke dev42")
     m.sh("godwit-edge put reading.json late.json")
     m.sh("godwit-edge flush", ok=False)

@@ -23,6 +23,7 @@ NOT_CALLED = {
     "AdminFetch": "FETCH_ASK", "AdminFetchCancel": "FETCH_CANCEL", "AdminDeviceParcelPut": "DEVICE_GROUP_IF",
     "AdminEraseCancel": "ERASE_CANCEL", "AdminClassRemove": "CLASS_PUT", "AdminClockSetBack": "CLOCK_SET_BACK",
     "AdminEventRetry": "EVENT_RETRY", "AdminEventDrop": "EVENT_DROP", "AdminDeviceUpdatePut": "DEVICE_GROUP_IF",
+    "AdminDeviceHandover": "DEVICE_PUT_IF",
 }
 DEVICE = {"name": "dev1", "bucket": "files", "prefix": "dev1/", "seal": "cluster"}
 POLICY = {"version": 1, "bucket": "files", "rules": [{"name": "month", "retention": {"maximum": "30d"}}]}

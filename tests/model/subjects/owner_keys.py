@@ -26,6 +26,7 @@ def send_recipient(w):
     flush(w)
     if not wait_for(lambda: device.status()["recipients"] == [recipient]):
         raise Fault(Rule.CALM, "a device does not get its new recipient", device.log(), ends_history=True)
+    flush(w)  # A device can rejoin its group only once the store knows that it has the group's key.
 
 
 @step("edge send", changes=["device *"], weight=5)

@@ -1,0 +1,53 @@
+/* device_handover.h: the record of a device that changes hands, and the moves
+ * that must not do without that (fleet/handover.h).
+ *
+ * Threads: workers.
+ */
+#ifndef GODWIT_GATEWAY_DEVICE_HANDOVER_H
+#define GODWIT_GATEWAY_DEVICE_HANDOVER_H
+
+#include "fleet/handover.h"
+
+struct device_row;
+struct err;
+struct json_node;
+struct meta_device;
+struct meta_device_group;
+struct request;
+struct store;
+
+[[nodiscard]] enum handover_state device_handover_state(
+    const struct meta_device *d);
+/* Returns ERR_PRECONDITION if @d has an order that it has not confirmed. */
+[[nodiscard]] int device_handover_validate_idle(const struct meta_device *d,
+                                                struct err *err);
+
+/* Validates the signed @order, and fills the zeroed @out with what @d becomes
+ * by it in the group @g. The device's policy is still the old one there. */
+[[nodiscard]] int device_handover_row(struct store *store,
+                                      const struct meta_device *d,
+                                      const struct meta_device_group *g,
+                                      const char *order, const char *signature,
+                                      struct device_row *out, struct err *err);
+/* Returns ERR_PRECONDITION if @d would give its data to its former owner as a
+ * member of @g, unless it changes hands. */
+[[nodiscard]] int device_handover_validate_move(
+    struct store *store, const struct meta_device *d,
+    const struct meta_device_group *g, struct err *err);
+
+/* Gives the former places of @old to the @row that replaces it. */
+void device_handover_inherit(const struct meta_device *old,
+                             struct device_row *row);
+/* Ends the rights of @d at its former places, if its new @report shows that it
+ * needs them no more. After a failure, the next report tries again. */
+void device_handover_settle(struct request *r, const struct meta_device *d,
+                            const struct json_node *report);
+
+/* Returns true if @fn does so for a former place of @d. */
+[[nodiscard]] bool device_handover_any_former(const struct meta_device *d,
+                                              bool (*fn)(const void *arg,
+                                                         const char *bucket,
+                                                         const char *prefix),
+                                              const void *arg);
+
+#endif

@@ -1,0 +1,324 @@
+"""Goal: a device that changes hands gives each owner just their own data, and every view tells how far it is.
+
+Method: real agents at a real store, over a line that can be cut. A fake gateway offers orders that a store would not.
+"""
+import contextlib
+import json
+import os
+import pathlib
+import time
+
+import pytest
+
+from rig import util
+from rig.cut_line import CutLine
+from rig.edge import edge_at_gateway, edge_device, following
+from rig.edge.edge_agent import EDGE, Agent, enroll
+from rig.edge.edge_device import edge
+from rig.edge.edge_parcels import Post, signed
+from rig.edge.edge_updates import Owner, kill, status_of, wait
+from rig.edge.fetching import fetch
+from rig.edge.handovers import offer, order_for
+from rig.server import GODWIT
+
+gateway = edge_at_gateway.gateway
+make_device = edge_at_gateway.make_device
+GATHER = {"gather": [{"prefix": "t/", "wait": "24h"}]}
+KEEP = {"keep": [{"prefix": "cam/", "size": "64MiB"}]}
+
+
+@pytest.fixture(scope="module")
+def store():
+    with edge_device.tls_server() as s:
+        s.s3 = s.client()
+        yield s
+
+
+@pytest.fixture
+def signer(tmp_path):
+    return Owner(tmp_path)
+
+
+def cli(store, *words):
+    done = store.cli(*words, "--ca", store.tls_ca, check=False, text=True)
+    return done.returncode, done.stdout + done.stderr
+
+
+def refusal(store, *words):
+    code, said = cli(store, "edge", *words)
+    assert code != 0, said
+    return said
+
+
+class Customer(following.Fleet):
+    """Has a bucket, a group and a key of one name."""
+
+    def __init__(self, stack, store, folder, name, policy=None, terms=None):
+        self.stack, self.store, self.folder, self.name = stack, store, str(folder), name
+        self.key = str(folder / f"{name}.key")
+        self.recipient = util.run(GODWIT, "identity", "create", "--output", self.key).stdout.split()[-1]
+        store.s3.create_bucket(Bucket=name)
+        store.s3.put_bucket_versioning(Bucket=name, VersioningConfiguration={"Status": "Enabled"})
+        edge(store, "group", name, "--bucket", name, *(terms or ("--recipient", self.recipient)))
+        if policy:
+            (folder / "policy").write_text(json.dumps(policy))
+            edge(store, "policy", "--group", name, "--set", str(folder / "policy"))
+
+    def words(self, *flags):
+        return ["readings", f"s3://{self.name}/", "--ca", self.store.tls_ca, "--identity", self.key, *flags]
+
+    def keys(self):
+        return [o["Key"] for o in self.store.s3.list_objects_v2(Bucket=self.name).get("Contents", [])]
+
+    def has(self, device):
+        """Returns what the device has delivered, other than gathered readings. Each object must open."""
+        found = {}
+        for key in self.keys():
+            code, text = cli(self.store, "cat", "--identity", self.key, f"s3://{self.name}/{key}")
+            name = key.removeprefix(f"{self.name}/{device.name}/")
+            assert code == 0 and name != key, text
+            if not name.startswith("t/"):
+                found[name] = text
+        return found
+
+    def readings(self):
+        return [json.loads(line) for line in self.run().stdout.splitlines()]
+
+    def takes(self, device, signer):
+        return edge(self.store, "move", device.name, "--group", self.name, "--key", signer.path,
+                    "--recipient", self.recipient)
+
+
+@pytest.fixture
+def customer(store, tmp_path):
+    with contextlib.ExitStack() as stack:
+        yield lambda *terms, **more: Customer(stack, store, tmp_path, *terms, **more)
+
+
+class Machine(Agent):
+    def __init__(self, owner, name, *flags):
+        self.store, self.name, self.line = owner.store, name, CutLine(owner.store.port)
+        owner.stack.callback(self.line.close)
+        folder = os.path.join(owner.folder, name)
+        os.mkdir(folder)
+        code = edge(self.store, "enroll", name, "--group", owner.name).split()[-1]
+        assert enroll(f"{folder}/data", f"https://127.0.0.1:{self.line.port}", code).returncode == 0
+        super().__init__(folder, *flags)
+        owner.stack.callback(kill if "--update-key" in flags else Agent.kill, self)
+        self.flush()
+
+    def arguments(self):
+        return [EDGE, "run", "--data", self.data, "--listen", "127.0.0.1:0", *self.flags]
+
+    def give(self, name, body, **fields):
+        self.put("this-device/" + name, body, **fields)
+
+    def flush(self):
+        wait(lambda: self.command("flush").returncode == 0)
+
+    def shown(self):
+        return json.loads(edge(self.store, "show", self.name, "--json"))["devices"][0]
+
+    def reaches(self, state):
+        self.flush()
+        return wait(lambda: (shown := self.shown())["handover_state"] == state and shown)
+
+    def cut_off(self):
+        self.line.down = True
+        self.line.lead_to(self.store.port)
+
+
+def test_the_backlog_stays_and_new_data_goes(store, customer, signer, tmp_path):
+    former = customer("seller", {**GATHER, "redact": {"json": ["gps"]}})
+    new = customer("buyer", {**GATHER, "redact": {"json": ["pin"]}})
+    log = tmp_path / "app.log"
+    log.write_text("")
+    d = Machine(former, "dev42", "--update-key", signer.public, "--recipient", former.recipient, "--prefix",
+                "seller/dev42/", "--hours", util.distant_hours(), "--tail", f"app={log}", "--lines-wait", "1h")
+    assert "is no key of buyer" in refusal(store, "move", "dev42", "--group", "buyer")
+
+    d.cut_off()
+    assert "s3://buyer/buyer/dev42/" in new.takes(d, signer)
+    d.give("before", b"old")
+    d.give("large", b"x" * 300_000)
+    following.send(d, 1, gps=1, pin=1)
+    log.write_text("an old line\n")
+    assert "changing hands" in edge(store, "ls") and "changing hands" in edge(store, "show", "dev42")
+    wait(lambda: "device-changing-hands" in cli(store, "status", "--json")[1])
+    for words in ("move", "dev42"), ("enroll", "dev42", "--group", "seller"):
+        assert "is changing hands" in refusal(store, *words)
+
+    kill(d)
+    d.line.down = False
+    d.start()
+    wait(lambda: status_of(d).get("below") == "buyer/buyer/dev42/")
+    d.cut_off()
+    assert d.status()["former_backlog"] == 1
+    kill(d)
+    d.start()
+    d.give("after", b"new")
+    d.put("seller/seller/dev42/unaware", b"new")
+    following.send(d, 2, gps=2, pin=2)
+    d.line.down = False
+    d.reaches("done")
+
+    kept = former.has(d)
+    assert [text for name, text in kept.items() if "an old line" in text] and len(kept) == 3
+    assert (kept["before"], len(kept["large"])) == ("old", 300_000)
+    assert new.has(d) == {"after": "new", "unaware": "new"}
+    assert [(r["n"], "gps" in r, "pin" in r) for r in former.readings() if "n" in r] == [(1, False, True)]
+    assert [(r["n"], "gps" in r, "pin" in r) for r in new.readings()] == [(2, True, False)]
+    shown = wait(lambda: d.flush() or "handover" not in (shown := d.shown())["settings"] and shown)
+    assert "seller" not in shown["policy"] and "settings_ignored" not in shown["report"]
+    assert "changed hands" in edge(store, "show", "dev42") and "changing" not in edge(store, "ls")
+    wait(lambda: "device-changing-hands" not in cli(store, "status", "--json")[1])
+
+
+def test_files_that_wait_for_the_spool_stay_too(store, customer, signer, tmp_path):
+    former, new = customer("mill"), customer("farm")
+    (tmp_path / "out").mkdir()
+    d = Machine(former, "press", "--update-key", signer.public, "--hours", util.distant_hours(),
+                "--watch", f"out={tmp_path}/out", "--max-bytes", "4MiB")
+    kill(d)
+    files = {f"out/{i}": str(i) * 1_500_000 for i in range(4)}
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    new.takes(d, signer)
+    d.start()
+    wait(lambda: "waits for room" in d.status().get("handover_reason", ""))
+    assert d.shown()["handover_state"] == "changing"
+    d.reaches("done")
+    d.flush()
+    assert (former.has(d) == files, new.keys()) == (True, [])
+
+
+def test_each_owner_follows_only_their_own_readings(store, customer, signer):
+    former, new = customer("lessor", GATHER), customer("lessee", GATHER)
+    d = Machine(former, "pump", "--update-key", signer.public)
+    followers = [c.follow(name=c.name) for c in (former, new)]
+    wrong = Owner(signer.folder / "pump")
+    new.takes(d, wrong)
+    assert "not signed by any key" in d.reaches("refused")["report"]["handover_reason"]
+    wait(lambda: "device-handover-refused" in cli(store, "status", "--json")[1])
+    wait(lambda: d.status().get("followed"))
+    following.send(d, 1)
+    followers[0].await_values(1)
+
+    new.takes(d, signer)
+    d.reaches("done")
+    wait(lambda: d.status().get("followed"))
+    following.send(d, 2)
+    followers[1].await_values(2)
+    assert new.keys() == []
+
+    edge(store, "send", "--group", "lessee", "--key", signer.path, "--store", "s3://lessor/parcels/",
+         "--recipient", edge_device.AGE)
+    wait(lambda: d.flush() or d.status()["recipients"] == [edge_device.AGE])
+    former.takes(d, signer)
+    d.reaches("done")
+    assert d.status()["recipients"] == [former.recipient]
+    assert [f.values() for f in followers] == [[1], [2]]
+
+
+def test_recordings_and_their_erasures_stay_the_former_owners(store, customer, signer):
+    former, new = customer("taxis", KEEP), customer("vans", KEEP)
+    d = Machine(former, "car", "--update-key", signer.public)
+
+    def record(name, person):
+        d.give("cam/" + name, name.encode(), x_godwit_duration="1ms", x_amz_meta_person=person)
+
+    def erase(owner, person):
+        time.sleep(0.2)  # Only their dates tell the order of a recording and an erasure.
+        reply = store.raw().request("POST", path="/-/erasures",
+                                    query={"bucket": owner.name, "field": "person", "value": person})
+        return str(json.loads(reply.body)["id"])
+
+    record("old-ann", "ann")
+    record("old-bob", "bob")
+    new.takes(d, signer)
+    d.reaches("done")
+    record("new-ann", "ann")
+    record("new-bob", "bob")
+    d.cut_off()
+    number = erase(former, "ann")
+    erase(new, "bob")
+    assert "kept recordings: car" in cli(store, "erase", "show", number)[1]
+    d.line.down = False
+    wait(lambda: d.flush() or d.status()["kept_objects"] == 2)
+
+    assert "former owner's bucket" in cli(store, "edge", "fetch", "car", "--since", "1h ago")[1]
+    fetch(d)
+    d.flush()
+    assert (former.has(d), new.has(d)) == ({"cam/old-bob": "old-bob"}, {"cam/new-ann": "new-ann"})
+    assert "older data to s3://taxis/taxis/car/" in edge(store, "show", "car")
+    erase(former, "bob")
+    wait(lambda: d.flush() or "taxis" not in d.shown()["policy"])
+
+
+def test_the_place_decides_when_the_cluster_decrypts(store, customer, signer):
+    former = customer("first", terms=("--seal", "cluster"))
+    customer("second", terms=("--seal", "cluster", "--write-only"))
+    d = Machine(former, "meter", "--update-key", signer.public, "--hours", util.distant_hours())
+    assert "go on delivering" in refusal(store, "move", "meter", "--group", "second")
+    d.give("gone", b"old")
+    d.flush()
+    kill(d)
+    edge(store, "move", "meter", "--group", "second", "--key", signer.path)
+    d.line.down = True
+    d.start()
+    assert d.ask("DELETE", "/this-device/gone")[0] == 204
+    d.line.down = False
+    d.reaches("done")
+    d.give("after", b"new")
+    d.flush()
+    assert former.keys() == []
+    assert store.s3.get_object(Bucket="second", Key="second/meter/after")["Body"].read() == b"new"
+
+
+def test_no_order_leaves_the_old_keys_in_use(store, customer, signer):
+    former, new = customer("one"), customer("two")
+    customer("open", terms=("--seal", "cluster"))
+    customer("secret", terms=("--recipient", new.recipient, "--names", new.key))
+    Machine(former, "keyless")
+    d = Machine(former, "able", "--update-key", signer.public)
+    edge(store, "enroll", "unborn", "--group", "one")
+    key, to = ("--key", signer.path), ("--recipient", new.recipient)
+    for name, group, more, reason in (
+            ("able", "two", key, "--recipient is required"),
+            ("able", "two", to, "--recipient needs --key"),
+            ("able", "two", (*key, "--recipient", former.recipient), "must be all those of the group"),
+            ("able", "two", (*key, *to, "--recipient", former.recipient), "must be all those of the group"),
+            ("able", "open", key, "only an enrolment can change"),
+            ("able", "secret", (*key, *to), "it seals names"),
+            ("keyless", "two", (*key, *to), "has an update-key"),
+            ("unborn", "two", (*key, *to), "is not enrolled")):
+        assert reason in refusal(store, "move", name, "--group", group, *more)
+    assert (d.shown()["handover_state"], d.shown()["settings"]["group"]) == ("none", "one")
+
+
+def test_a_device_obeys_only_its_owners_latest_order(gateway, make_device, signer, tmp_path):
+    post = Post(gateway)
+    old_parcel = signed(signer, 5, {}, [edge_device.AGE])
+    post.offer(old_parcel, {})
+    d = make_device("--update-key", signer.public)
+    wait(lambda: d.status()["recipients"] == [edge_device.AGE])
+    buyer = util.run(GODWIT, "identity", "create", "--output", str(tmp_path / "buyer")).stdout.split()[-1]
+
+    def answer_to(order, serial, by=signer):
+        kill(d)
+        offer(gateway, by, order, serial)
+        d.start()
+        return wait(lambda: serial in ((s := status_of(d)).get("handover_refused"), s.get("handover_serial")) and s)
+
+    (tmp_path / "thief").mkdir()
+    assert "not signed" in answer_to(order_for(d, 7, buyer), 7, Owner(tmp_path / "thief"))["handover_reason"]
+    assert "another device" in answer_to(order_for(d, 7, buyer, key="0" * 64), 7)["handover_reason"]
+    obstacle = pathlib.Path(d.data, "identity.new")
+    obstacle.write_text("")
+    failed = answer_to(order_for(d, 7, buyer), 7)
+    assert "identity.new" in failed["handover_reason"] and failed["recipients"] == [edge_device.AGE]
+    obstacle.unlink()
+    assert answer_to(order_for(d, 7, buyer, bucket="inbox"), 7)["below"] == "inbox/b/"
+    assert "not newer" in answer_to(order_for(d, 6, edge_device.AGE), 8)["handover_reason"]
+    assert wait(lambda: (s := d.status()).get("parcel_serial") == 5 and s)["recipients"] == [buyer]
+    kill(d)
