@@ -790,10 +790,9 @@ static const struct cli_verb verbs[] = {
     {"restore",
      "Create a stopped server's catalogue from a backup or mirror. It first "
      "says what that undoes, as far as the catalogues in DIR show it, and "
-     "their erasures are applied again. Access stays as it is. If no newer "
-     "catalogue or mirror can be read, or if objects return to the public or "
-     "to "
-     "new readers, only root is admitted until you resume. "
+     "their erasures are applied again. Access stays as it is. If nothing "
+     "proves that it is the latest, as in a cluster, or if objects return to "
+     "the public or to new readers, only root is admitted until you resume. "
      "Writes made after the backup are lost, "
      "and objects that were deleted after the backup may be listed again, "
      "although their data is gone.\n\n"

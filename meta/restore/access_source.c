@@ -12,6 +12,7 @@
 #include "meta/restore/meta_aside.h"
 #include "meta/restore/meta_rebuild.h"
 #include "meta/restore/survivor.h"
+#include "meta/tables/registry/command_cluster.h"
 
 /* A higher one wins, whatever the age of the two. */
 enum rank : uint8_t {
@@ -129,6 +130,32 @@ static bool lags_behind_drives(const struct meta_rebuild *r, struct survivor *s)
     return false;
 }
 
+/* Returns true unless @s knows no other server. */
+static bool may_have_peers(struct survivor *s)
+{
+    uint64_t count = 0;
+
+    return sql_number(&s->db, nullptr, &count,
+                      SQL("SELECT count(*) FROM server WHERE state <> ?1",
+                          U64(META_SERVER_REMOVED))) != 0 ||
+           count > 1;
+}
+
+/* A cluster may have gone on without any one server, which cannot tell that. So
+ * only the mirrors of a majority prove a cluster's last change. A mirror that
+ * was kept may lack the last second, which has to do. */
+static bool has_last_change(const struct meta_rebuild *r, struct survivor *s,
+                            bool is_mirror)
+{
+    const bool has_majority =
+        r->from_mirror && r->until_ms == 0 && !r->incomplete;
+
+    if (!has_majority && may_have_peers(s)) {
+        return false;
+    }
+    return (is_mirror && !r->unmirrored) || !lags_behind_drives(r, s);
+}
+
 /* @own is that of the state which is being restored. */
 static enum access_origin origin_of(struct choice *c, const char *newest,
                                     enum access_origin own)
@@ -139,16 +166,17 @@ static enum access_origin origin_of(struct choice *c, const char *newest,
         return ACCESS_IS_REVIVED;
     }
     if (c->best.rank == RANK_NONE) {
-        return is_of_present(r) ? own : ACCESS_IS_UNPROVEN;
+        return is_of_present(r) && has_last_change(r, &c->made, r->from_mirror)
+                   ? own
+                   : ACCESS_IS_UNPROVEN;
     }
-    if (c->best.rank != RANK_IN_USE) {
-        return ACCESS_IS_UNPROVEN;
-    }
+    const bool is_copy = c->best.dir == newest;
     /* A continuous backup may have stopped long ago. */
-    const bool is_last = c->best.dir == newest
-                             ? r->from_mirror || r->until_ms == 0
-                             : !lags_behind_drives(r, &c->best.first);
-    return is_last ? ACCESS_IS_CURRENT : ACCESS_IS_UNPROVEN;
+    const bool is_continuous = is_copy && !r->from_mirror && r->until_ms != 0;
+    return c->best.rank == RANK_IN_USE && !is_continuous &&
+                   has_last_change(r, &c->best.first, is_copy)
+               ? ACCESS_IS_CURRENT
+               : ACCESS_IS_UNPROVEN;
 }
 
 static void consider_all(struct choice *c, const struct asides *found,

@@ -2,8 +2,8 @@
  *
  * Access has one history. A restore takes it whole from one catalogue, the
  * *source*, and never combines two. That is the newest one that can be read.
- * Unless it is also known to be the last one that was in use, the access is
- * unproven (meta/tables/history/meta_access_origin.h).
+ * Unless it is also known to have the last change that the store has made, the
+ * access is unproven (meta/tables/history/meta_access_origin.h).
  *
  * Threads: one.
  */

@@ -7,12 +7,13 @@ are stopped; the old ones started again by their old lines.
 """
 import json
 import os
+import re
 import shutil
 import time
 
 import pytest
 
-from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
+from rig.access.revoking import GONE, add_user, answer, keys_of
 from rig.cluster import cluster as cluster_module
 from rig import server as server_module
 from rig.cluster.cluster import Cluster
@@ -281,34 +282,43 @@ def test_a_stopped_server_is_verified_by_itself(three):
     assert three.raw(1).get("bkt", "k3").status == 200
 
 
-def test_a_server_that_rejoins_brings_the_removals_that_the_survivor_missed(three):
-    first, second, third = three.members
-    for name in ("dismissed", "staying", "/renamed"):
-        add_user(third, name)
-    add_user(third, "leaver", granted=False)
-    until(lambda: answer(third, keys_of("leaver"), "PUT", "own") == "OK")
-    third.cli("group", "add", "writers", "--policy", "writeonly")
-    third.cli("group", "add", "writers", "leaver")
-    until(lambda: answer(third, keys_of("leaver"), bucket="own") == DENIED)
-    third.stop()
+def test_a_server_that_missed_a_restriction_admits_only_root(three):
+    def answers(member):
+        return member.raw().request("GET", "bkt", "k", sign=False).status, answer(member, keys_of("dismissed"))
+
+    def reach(member):
+        report = catalogue(*restore, "--data", member.data, "--dry-run").stdout
+        return int(re.search(r"reaches log entry (\d+)", report)[1])
+
+    first, second, stale = three.members
+    backup = f"{three.folder}/backup"
+    put_all(first, ["k"])
+    first.cli("bucket", "set", "bkt", "--public-read", "on")
+    first.cli("catalogue", "backup", "--output", backup)
+    add_user(first, "dismissed")
+    until(lambda: answers(stale) == (200, "OK"))
+    stale.stop()
     until(lambda: first.raw().put("bkt", "led", b"").status == 200)
-    add_user(first, "again")
-    for removal in ("user rm dismissed", "user rm again", "group rm writers leaver"):
-        assert first.cli(*removal.split()).returncode == 0
-    iam(first).update_user(UserName="renamed", NewUserName="other")
-    first.kill9()
-    second.kill9()
-    catalogue("recover", "--data", third.data, "--yes")
-    third.start()
-    assert "dismissed" in third.cli("user", "ls").stdout
-    add_user(third, "again")
-    catalogue("rejoin", "--data", first.data, "--yes")
-    first.start()
-    users = third.cli("user", "ls").stdout
-    assert "staying" in users and "dismissed" not in users
-    answers = [answer(third, keys_of(name)) for name in ("dismissed", "again", "renamed")]
-    assert answers + [answer(third, keys_of("leaver"), bucket="own")] == [GONE, "OK", "OK", DENIED]
-    assert not os.path.exists(f"{first.data}/revoke-again")
+    for restriction in "bucket set bkt --public-read off", "user rm dismissed":
+        assert first.cli(*restriction.split()).returncode == 0
+    first.stop()
+    second.stop()
+    restore = "restore", "--from", backup, "--force"
+    assert reach(first) > reach(stale)
+    for how in restore, ("recover", "--yes", "--accept-loss"):
+        assert "only root is admitted" in catalogue(*how, "--data", stale.data).stdout
+        assert answers(stale.start()) == (503, "ServiceUnavailable"), how
+        assert has(stale, "k")
+        stale.stop()
+        undo_restore(stale.data)
+
+    catalogue(*restore, "--data", first.data)
+    for other in second, stale:
+        catalogue("rejoin", "--data", other.data, "--yes")
+    three.start_all()
+    assert [answers(member)[0] for member in three.members] == [503] * 3
+    resume(three)
+    until(lambda: answers(stale) == (403, GONE))
 
 
 def test_a_restore_counts_the_objects_whose_shards_a_new_server_has(tmp_path):

@@ -2,6 +2,7 @@
 
 Method: one user, bucket or device for each way in which access can change after the backup.
 """
+import contextlib
 import json
 import os
 import shutil
@@ -16,8 +17,9 @@ from rig.edge.edge_device import AGE, Device, edge, enrolment_code, tls_server
 from rig.remotes.link_ends import restore
 from rig.server import run_godwit
 from rig.storage.hung_disk import build_library
+from rig.storage.mirrored import Mirrored
 from rig.storage.mistakes import asides
-from rig.util import preload
+from rig.util import eventually, preload
 
 DENY = json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]})
 HELD = "ServiceUnavailable"
@@ -125,6 +127,43 @@ def test_only_root_is_admitted_while_nothing_proves_the_access(make_server, tmp_
     assert "only root" not in restore_only(s, backup)
     s.start()
     assert answers() == (["OK", "OK", GONE], 200)
+
+
+def test_only_root_is_admitted_to_a_catalogue_or_mirror_that_is_older_than_the_drives(tmp_path):
+    def begin_with(*command):
+        shutil.rmtree(s.data + "/meta")
+        if "restore" not in command:
+            shutil.copytree(tmp_path / "older", s.data + "/meta")
+        assert not command or run_godwit("catalogue", *command, "--data", s.data).returncode == 0
+        answers = anonymous(s.start(), "bkt", "k"), answer(s, s.credentials)
+        s.stop()
+        return answers
+
+    with contextlib.closing(Mirrored(tmp_path)) as s:
+        s.client().create_bucket(Bucket="bkt")
+        s.client().put_object(Bucket="bkt", Key="k")
+        s.cli("bucket", "set", "bkt", "--public-read", "on")
+        backup = back_up(s, tmp_path / "backup")
+        s.stop()
+        shutil.copytree(s.data + "/meta", tmp_path / "older")
+        for drive in s.drives:
+            os.rename(drive + "/catalogue", drive + "/mirror")
+            open(drive + "/catalogue", "w").close()
+        s.start().cli("bucket", "set", "bkt", "--public-read", "off")
+        eventually(lambda: b"catalogue-mirror" in s.cli("status", check=False).stdout)
+        s.client().put_object(Bucket="bkt", Key="later", Body=bytes(300_000))
+        s.stop()
+        for drive in s.drives:
+            os.remove(drive + "/catalogue")
+            os.rename(drive + "/mirror", drive + "/catalogue")
+        folders = s.data, *s.drives
+        for folder in folders:
+            shutil.copytree(folder, folder + ".saved")
+        for command in (), ("recover", "--yes"), ("restore", "--from-drives"), ("restore", "--from", str(backup)):
+            assert begin_with(*command) == (503, "OK"), command
+            for folder in folders:
+                shutil.rmtree(folder)
+                shutil.copytree(folder + ".saved", folder)
 
 
 def test_a_revival_that_was_not_accepted_does_not_outlast_the_next_restore(make_server, tmp_path):

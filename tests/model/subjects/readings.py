@@ -142,6 +142,10 @@ def deliver_to_restore_that_is_undone(w):
     w.store.order(f"catalogue backup --output {path}")
     if not restore_members(w, w.servers, f"--from {path}"):
         return
+    if len(w.servers) > 1:  # A cluster admits no device before the restore is accepted.
+        device.has_met_restore = True
+        put_old_catalogues_back(w)
+        return
     measure(w, "22", "none", "full")
     flush(w)
     reading = device.items[-1]
