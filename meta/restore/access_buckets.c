@@ -186,12 +186,12 @@ static int take_shared_rules(struct work *w, struct bucket *b)
     return query_close(&q);
 }
 
-static bool is_public_acl(const struct buf *stored)
+bool access_is_public_acl(struct command_bytes stored)
 {
     struct acl acl = {};
     const bool is_public =
-        stored->len > 0 &&
-        acl_decode(stored->data, stored->len, &acl, nullptr) == 0 &&
+        stored.len > 0 &&
+        acl_decode(stored.p, stored.len, &acl, nullptr) == 0 &&
         acl_is_public(&acl);
 
     acl_free(&acl);
@@ -207,7 +207,16 @@ static bool may_expose(enum meta_config_kind kind, const struct values *v)
     }
     return strcmp(then, now) != 0 ||
            (kind == META_CONFIG_POLICY && restored_policy_is_public(now)) ||
-           (kind == META_CONFIG_ACL && is_public_acl(&v->now));
+           (kind == META_CONFIG_ACL &&
+            access_is_public_acl(bytes_of_buf(&v->now)));
+}
+
+static void doubt_readers(struct access_readers *r, const struct bucket *b)
+{
+    CHECK(r->bucket_count == 0 ||
+          strcmp(r->buckets[r->bucket_count - 1], name_of(b)) < 0);
+    r->buckets = array_grow(r->buckets, r->bucket_count, sizeof *r->buckets);
+    r->buckets[r->bucket_count++] = mem_strdup(name_of(b));
 }
 
 /* Call it while the bucket still has the backup's settings. */
@@ -224,11 +233,7 @@ static int note_readers(struct access_readers *r, struct bucket *b)
             return rc;
         }
         if (may_expose(kinds[i], &v)) {
-            CHECK(r->bucket_count == 0 ||
-                  strcmp(r->buckets[r->bucket_count - 1], name_of(b)) < 0);
-            r->buckets =
-                array_grow(r->buckets, r->bucket_count, sizeof *r->buckets);
-            r->buckets[r->bucket_count++] = mem_strdup(name_of(b));
+            doubt_readers(r, b);
             break;
         }
     }
@@ -301,11 +306,12 @@ static int settle(struct work *w, struct bucket *b, uint64_t created_ms)
         (w->is_site ? b->has_same_owner : b->other_id == b->id)) {
         return take_access(w, b);
     }
-    if (is_merged(b)) {
-        return protect_merged(w, b);
-    }
     if (w->revives) {
-        return 0;
+        return is_merged(b) ? protect_merged(w, b) : 0;
+    }
+    if (is_merged(b)) {
+        doubt_readers(w->readers, b);
+        return protect_merged(w, b);
     }
     if (w->heir != nullptr && created_ms > w->source_as_of_ms) {
         rc = find_namesake(b, w->heir);
@@ -314,6 +320,7 @@ static int settle(struct work *w, struct bucket *b, uint64_t created_ms)
         }
     }
     b->other_id = 0;
+    doubt_readers(w->readers, b); /* its last restrictions have gone with it */
     if (w->is_site) { /* the group's items say that it has no settings */
         tally_add(&w->closed, name_of(b));
         return take_settings(b);
@@ -464,6 +471,7 @@ int access_buckets_take(struct access_buckets *b, struct err *err)
             &b->made->db, err, &b->readers->go_by_tags,
             SQL("SELECT 1 FROM (SELECT policy FROM user"
                 " UNION ALL SELECT policy FROM user_group"
+                " UNION ALL SELECT terms FROM key_terms"
                 " UNION ALL SELECT value FROM bucket_config WHERE kind = ?1)"
                 " WHERE instr(lower(CAST(policy AS TEXT)), "
                 "'existingobjecttag')",

@@ -7,8 +7,9 @@
  * that was deleted and made anew is another bucket.
  *
  * No ACL keeps a version from those whom a policy admits. So where a version
- * returns to the public, or to readers that it did not have in the backup, the
- * store admits only root until the operator has accepted that.
+ * returns to the public, or may return to readers that it did not have in the
+ * backup or at its end, the store admits only root until the operator has
+ * accepted that.
  *
  * Threads: one.
  */
@@ -16,6 +17,8 @@
 #define GODWIT_META_RESTORE_ACCESS_BUCKETS_H
 
 #include <stddef.h>
+
+#include "meta/command/command.h"
 
 struct access_source;
 struct buf;
@@ -25,7 +28,7 @@ struct survivor;
 /* Says where a version that returns may have readers whom nobody gave it. */
 struct access_readers {
     bool differ_everywhere;
-    char **buckets; /* sorted; they are public, or their access has changed */
+    char **buckets; /* sorted; public, gone, or with another access */
     size_t bucket_count;
     bool go_by_tags;   /* so earlier tags can grant */
     bool get_versions; /* the result of access_versions_take */
@@ -59,6 +62,9 @@ void access_buckets_free(struct access_buckets *b);
 [[nodiscard]] int access_buckets_revive(struct survivor *source,
                                         struct survivor *made,
                                         struct buf *report, struct err *err);
+
+/* @stored is the ACL of a bucket or a version, and may be empty. */
+[[nodiscard]] bool access_is_public_acl(struct command_bytes stored);
 
 /* access_versions.c: does the versions of the new catalogue in @made. */
 [[nodiscard]] int access_versions_take(const struct access_source *source,

@@ -1,10 +1,8 @@
 #include "meta/restore/access_outlets.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "base/mem.h"
 #include "meta/apply/apply_step.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/access_source.h"
@@ -17,7 +15,7 @@ struct work {
     struct survivor made;         /* one partition at a time */
     bool has_heir;
     uint64_t source_as_of_ms;
-    struct tally links, notifications, remotes, targets;
+    struct tally links, notifications, follows, remotes, targets;
     struct err *err;
 };
 
@@ -60,21 +58,21 @@ enum { BUCKET_ID = 1, VALUE };
         "id WHERE kind = ?1 ORDER BY +name",                                 \
         U64(kind))
 
-/* Appends the later value of the setting in @row, if the bucket is still there.
- */
+/* Appends the later value of the setting in @row. A bucket that is gone has
+ * none. */
 static int read_later(struct meta_db *db, const struct step *s,
                       sqlite3_stmt *row, enum meta_config_kind kind,
-                      bool *has_bucket, struct buf *out)
+                      struct buf *out)
 {
     const uint64_t id = column_u64(row, BUCKET_ID);
+    bool has_bucket = false;
     const int rc =
-        sql_has(db, s->err, has_bucket,
+        sql_has(db, s->err, &has_bucket,
                 SQL("SELECT 1 FROM bucket WHERE id = ?1 AND name = ?2", U64(id),
                     TEXT(s->c->bucket)));
 
-    return rc == 0 && *has_bucket
-               ? meta_config_append(db, id, kind, out, s->err)
-               : rc;
+    return rc == 0 && has_bucket ? meta_config_append(db, id, kind, out, s->err)
+                                 : rc;
 }
 
 static int configure(struct step *s, enum meta_config_kind kind,
@@ -113,49 +111,54 @@ static int settle_link(struct work *w, struct step *s, sqlite3_stmt *row)
     const struct command_bytes value = column_bytes(row, VALUE);
     struct command_bytes remote;
     [[gnu::cleanup(buf_free)]] struct buf later = {};
-    bool has_remote = false, has_bucket = false;
 
     if (command_link_remote(value.p, value.len, &remote) == 0) {
         return 0; /* it leads nowhere */
     }
     struct meta_db *db = witness_of(w, command_link_since(value.p));
-    int rc = sql_has(db, w->err, &has_remote,
-                     SQL("SELECT 1 FROM remote WHERE name = ?1", TEXT(remote)));
-    if (rc != 0 || (rc = read_later(db, s, row, META_CONFIG_REPLICATION,
-                                    &has_bucket, &later)) != 0) {
+    const int rc = read_later(db, s, row, META_CONFIG_REPLICATION, &later);
+    if (rc != 0 || is_same_link(value, &later)) {
         return rc;
-    }
-    if (has_bucket ? is_same_link(value, &later) : has_remote) {
-        return 0;
     }
     tally_add(&w->links, name_of(s));
     return take_or_remove(s, META_CONFIG_REPLICATION, &later);
 }
 
-/* Sets *@stays unless the bucket in @row has stopped sending to @target. */
-static int still_notifies(struct work *w, const struct step *s,
-                          sqlite3_stmt *row, const char *target, bool *stays,
-                          struct buf *later)
+static bool has_rule(const struct buf *value, const struct event_rule *rule)
+{
+    struct event_rules rules;
+    struct event_rule one;
+
+    if (value->len == 0 || !event_rules_open(value->data, value->len, &rules)) {
+        return false;
+    }
+    while (event_rules_next(&rules, &one)) {
+        if ((rule->events & ~one.events) == 0 &&
+            bytes_same(one.target, rule->target) &&
+            bytes_same(one.prefix, rule->prefix) &&
+            bytes_same(one.suffix, rule->suffix)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Gets the setting in @row as the witness of @rule has it. */
+static int read_later_rules(struct work *w, const struct step *s,
+                            sqlite3_stmt *row, const struct event_rule *rule,
+                            struct buf *later)
 {
     uint64_t created_ms = 0;
-    bool has_bucket = false;
-    int rc = sql_number(s->db, w->err, &created_ms,
-                        SQL("SELECT created FROM event_target WHERE name = ?1",
-                            STRING(target)));
-    struct meta_db *db = witness_of(w, created_ms);
+    const int rc = sql_number(
+        s->db, w->err, &created_ms,
+        SQL("SELECT max(t.created, b.created) FROM event_target t, bucket b"
+            " WHERE t.name = ?1 AND b.id = ?2",
+            TEXT(rule->target), U64(column_u64(row, BUCKET_ID))));
 
     buf_clear(later);
-    if (rc != 0 || (rc = read_later(db, s, row, META_CONFIG_NOTIFICATION,
-                                    &has_bucket, later)) != 0) {
-        return rc;
-    }
-    *stays =
-        later->len > 0 && event_rules_name(later->data, later->len, target);
-    return has_bucket
-               ? 0
-               : sql_has(db, w->err, stays,
-                         SQL("SELECT 1 FROM event_target WHERE name = ?1",
-                             STRING(target)));
+    return rc == 0 ? read_later(witness_of(w, created_ms), s, row,
+                                META_CONFIG_NOTIFICATION, later)
+                   : rc;
 }
 
 static int settle_notification(struct work *w, struct step *s,
@@ -172,10 +175,8 @@ static int settle_notification(struct work *w, struct step *s,
         return 0; /* it leads nowhere */
     }
     while (rc == 0 && stays && event_rules_next(&rules, &rule)) {
-        char *target = mem_printf("%.*s", (int)rule.target.len,
-                                  (const char *)rule.target.p);
-        rc = still_notifies(w, s, row, target, &stays, &later);
-        free(target);
+        rc = read_later_rules(w, s, row, &rule, &later);
+        stays = has_rule(&later, &rule);
     }
     if (rc != 0 || stays) {
         return rc;
@@ -186,21 +187,33 @@ static int settle_notification(struct work *w, struct step *s,
 
 /* ---- remotes and targets ---- */
 
-enum { CREATED = 1 };
+enum { CREATED = 1, FOLLOWED_REMOTE };
+
+/* The name in @row is the path of the continuous backup. */
+static int settle_follow(struct work *w, struct step *s, sqlite3_stmt *row)
+{
+    bool goes_on = false;
+    const int rc = sql_has(
+        witness_of(w, column_u64(row, CREATED)), w->err, &goes_on,
+        SQL("SELECT 1 FROM follow WHERE path = ?1 AND remote = ?2",
+            TEXT(s->c->bucket), TEXT(column_bytes(row, FOLLOWED_REMOTE))));
+
+    if (rc != 0 || goes_on) {
+        return rc;
+    }
+    tally_add(&w->follows, name_of(s));
+    return apply_follow_stop(s, nullptr);
+}
 
 static int settle_remote(struct work *w, struct step *s, sqlite3_stmt *row)
 {
     const struct command_bytes name = s->c->bucket;
-    bool exists = false, is_followed = false;
+    bool exists = false;
     const struct command_remote_remove c = {.name = name};
     int rc = sql_has(witness_of(w, column_u64(row, CREATED)), w->err, &exists,
                      SQL("SELECT 1 FROM remote WHERE name = ?1", TEXT(name)));
 
-    if (rc != 0 || exists ||
-        (rc = follow_uses_remote(s, &c, &is_followed)) != 0) {
-        return rc;
-    }
-    if (is_followed && (rc = apply_follow_stop(s, nullptr)) != 0) {
+    if (rc != 0 || exists) {
         return rc;
     }
     rc = apply_remote_remove(s, &c);
@@ -266,6 +279,13 @@ static int settle_first(struct work *w)
                                   settle_notification)) != 0) {
         return rc;
     }
+    rc = for_each(w,
+                  SQL("SELECT path, since, remote FROM follow"
+                      " WHERE remote <> '' ORDER BY +path"),
+                  settle_follow);
+    if (rc != 0) {
+        return rc;
+    }
     return for_each(w, SQL("SELECT name, created FROM remote ORDER BY +name"),
                     settle_remote);
 }
@@ -319,6 +339,7 @@ int access_outlets_take(const struct access_source *source, const char *made,
     print(&w.links, "Buckets whose earlier link does not return", report);
     print(&w.notifications, "Buckets whose earlier notifications do not return",
           report);
+    print(&w.follows, "Continuous backups that stay stopped", report);
     print(&w.remotes, "Remotes that stay removed", report);
     print(&w.targets, "Event targets that stay removed", report);
     return rc;

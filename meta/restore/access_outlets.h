@@ -1,11 +1,11 @@
 /* access_outlets.h: keeps a restored catalogue from sending data to where its
  * source (access_source.h) has stopped sending.
  *
- * An *outlet* is a remote or an event target, with the links and notifications
- * that lead to it. One that was removed stays removed, and one that has another
- * address, or a link that has other rules, keeps those. Only a remote that a
- * storage class or a migration needs returns, because it may have the only copy
- * of an object.
+ * An *outlet* is a remote or an event target, with the links, notifications
+ * and the continuous backup that lead to it. One that was removed stays
+ * removed, also with its bucket, and one that has another address or other
+ * rules keeps those. Only a remote that a storage class or a migration needs
+ * returns, because it may have the only copy of an object.
  *
  * Threads: one.
  */

@@ -20,6 +20,7 @@
 #include "meta/restore/restore_rules.h"
 #include "meta/restore/survivor.h"
 #include "meta/tables/keys/meta_retired.h"
+#include "meta/tables/registry/command_cluster.h"
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/revocation.h"
 
@@ -50,8 +51,9 @@ static bool is_table_readable(struct survivor *s, const char *table)
 bool access_is_readable(struct survivor *s)
 {
     static const char *const others[] = {
-        "bucket",    "bucket_config", "master_key",  "site_item",  "remote",
-        "remote_ca", "event_target",  "event_users", "audit_state"};
+        "bucket",      "bucket_config", "master_key",   "site_item",
+        "remote",      "remote_ca",     "event_target", "event_users",
+        "audit_state", "follow",        "server",       "server_key"};
     bool readable = true;
 
     for (size_t i = 0; i < TABLES; i++) {
@@ -334,6 +336,29 @@ static int take_columns(struct pair *p)
     return rc;
 }
 
+/* A key that a server has replaced stays void. A server that was removed is a
+ * member again, because the backup may need its drives, but its key is void. */
+static int take_server_keys(struct pair *p)
+{
+    char *keys = mem_printf(
+        "SELECT 0, id, generation, fingerprint FROM server JOIN server_key"
+        " ON server = id UNION ALL SELECT 0, id, %llu,"
+        " randomblob(length(fingerprint)) FROM server"
+        " WHERE state = %d AND id <> %u",
+        (unsigned long long)clock_real_ms(), META_SERVER_REMOVED,
+        p->task->rebuild->server);
+    int rc = join(p, keys, "UPDATE server SET fingerprint = ?3 WHERE id = ?1");
+
+    if (rc == 0) {
+        rc = join(p, keys,
+                  "INSERT INTO server_key SELECT id, ?2 FROM server"
+                  " WHERE id = ?1 ON CONFLICT DO UPDATE"
+                  " SET generation = max(generation, ?2)");
+    }
+    free(keys);
+    return rc;
+}
+
 static int take_tables(struct pair *p)
 {
     int rc = end_enrolments(p);
@@ -341,14 +366,16 @@ static int take_tables(struct pair *p)
     for (size_t i = 0; i < TABLES && rc == 0; i++) {
         rc = survivor_copy(&p->source, &p->made, tables[i], "true", p->err);
     }
+    if (rc == 0) {
+        rc = take_server_keys(p);
+    }
     return rc == 0 ? take_columns(p) : rc;
 }
 
 /* ---- the ledger of revocations ---- */
 
-/* A server that rejoins repeats the revocations that its old catalogue has
- * (lost_revocations.h), and so does a site group that is joined. So each thing
- * that exists gets a later fact. With @values, so does its value. */
+/* A site group that is joined repeats the revocations that it knows. So each
+ * thing that exists gets a later fact. With @values, so does its value. */
 static int grant_all(struct pair *p, bool values)
 {
     static const enum revocation_topic topics[] = {
@@ -441,8 +468,8 @@ int access_take(struct access_task *task, struct err *err)
     if (task->source->origin == ACCESS_IS_UNPROVEN) {
         buf_str(task->report,
                 "Nothing here proves that this access is the latest, so only "
-                "root is admitted until you resume. Repeat later removals and "
-                "restrictions from your own records before that.\n");
+                "root is admitted until you resume. Before that, check it, "
+                "and repeat the removals and restrictions that it lacks.\n");
     }
     if (task->source->dir == nullptr) {
         return 0;

@@ -161,6 +161,21 @@ static bool has_other_readers(const struct access_readers *r,
                     compare_names) != nullptr);
 }
 
+/* @now is null if the source lacks the version, whose last tags are then
+ * unknown, and whose ACL becomes private. */
+static bool has_own_readers(const struct access_readers *r, sqlite3_stmt *row,
+                            const struct later *now)
+{
+    struct command_bytes rest;
+
+    if (now == nullptr) {
+        return r->go_by_tags;
+    }
+    const struct command_bytes acl = split(bytes_of_buf(&now->attrs), &rest);
+    return access_is_public_acl(acl) ||
+           !bytes_same(acl, split(column_bytes(row, ATTRS), &rest));
+}
+
 /* @now is null if the source lacks the version. A version also returns if the
  * source has it only behind a later one. */
 static bool is_exposed(struct work *w, sqlite3_stmt *row,
@@ -173,9 +188,12 @@ static bool is_exposed(struct work *w, sqlite3_stmt *row,
     if (now != nullptr && now->has_other_tags && w->readers->go_by_tags) {
         return true;
     }
-    if (!returns || (flags & VERSION_IS_MARKER) != 0 ||
-        !has_other_readers(
-            w->readers, (const char *)sqlite3_column_text(row, BUCKET_NAME))) {
+    if (!returns || (flags & VERSION_IS_MARKER) != 0) {
+        return false;
+    }
+    const char *bucket = (const char *)sqlite3_column_text(row, BUCKET_NAME);
+    if (!has_other_readers(w->readers, bucket) &&
+        !has_own_readers(w->readers, row, now)) {
         return false;
     }
     const struct ledger_id id = ledger_id_of_version(

@@ -223,3 +223,36 @@ def test_a_server_behind_a_cut_link_is_not_displaced_by_copies_of_its_drives():
         eventually(lambda: "server-relayed" in one.cli("status").stdout, timeout=120)
         assert "which is still running" in refusal(other, one.peer_address, leader.token())
         c.members.remove(other)
+
+
+def test_a_restore_leaves_the_keys_of_servers_void():
+    with Cluster(3, flags=[*HASTY, "--ec", "1+1", "--segment-bytes", "9MiB"], start=False) as c:
+        prepare(c)
+        c.start()
+        first, returned, removed = c.members
+        backup = f"{c.folder}/backup"
+        first.cli("catalogue", "backup", "--output", backup)
+        returned.kill9()
+        c.leader()
+        replace_folder(returned.data, returned.folder + "/lost")
+        returned.start(first.peer_address, first.token())
+        c.settle()
+        assert first.cli("node", "drain", "3").returncode == 0
+        eventually(lambda: first.cli("node", "rm", "3").returncode == 0, 90)
+        c.kill_all()
+
+        assert run_godwit("catalogue", "restore", "--data", first.data, "--from", backup, "--force").returncode == 0
+        first.start()
+        replace_folder(returned.data, returned.folder + "/new")
+        replace_folder(returned.folder + "/lost", returned.data)
+        for member in returned, removed:
+            assert run_godwit("catalogue", "rejoin", "--data", member.data, "--yes").returncode == 0
+            member.spawn()
+            eventually(lambda: "this one is void" in member.log(), 30, what="the refusal of the old key")
+            member.kill9()
+
+        replace_folder(returned.folder + "/new", returned.data)
+        assert run_godwit("catalogue", "rejoin", "--data", returned.data, "--yes").returncode == 0
+        returned.start()
+        shutil.rmtree(removed.data)
+        removed.start(first.peer_address, first.token())

@@ -154,7 +154,7 @@ def test_going_back_is_refused_if_it_ends_a_hold_of_a_policy(followed, far, tmp)
     s.cli("catalogue", "follow", "--stop")  # so only DATA is sure to know
     s.stop()
     said = restore(s.data, far, "--until", before, "--force", "--incomplete", ok=False)
-    assert "cannot be kept: 1 (bkt/k0)" in said and "followed as before: 1" in said
+    assert "cannot be kept: 1 (bkt/k0)" in said and "stay stopped: 1" in said
 
 
 def test_only_a_moment_that_the_copy_covers_is_restored(followed, far):

@@ -12,12 +12,16 @@ from rig.remotes.link_ends import Ends, restore
 from rig.server import run_godwit
 
 HELD = "ServiceUnavailable"
+IS_SHARED = {"StringEquals": {"s3:ExistingObjectTag/shared": "yes"}}
+
+
+def reading(resource, **more):
+    return json.dumps({"Version": "2012-10-17", "Statement": {
+        "Effect": "Allow", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{resource}", **more}})
 
 
 def allow_reading(s, name, resource, **more):
-    iam(s).put_user_policy(UserName=name, PolicyName="p", PolicyDocument=json.dumps({
-        "Version": "2012-10-17", "Statement": {
-            "Effect": "Allow", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{resource}", **more}}))
+    iam(s).put_user_policy(UserName=name, PolicyName="p", PolicyDocument=reading(resource, **more))
 
 
 def back_up(s, path):
@@ -79,6 +83,55 @@ def test_no_version_returns_to_the_public_unseen(make_server, tmp_path):
     assert sorted(line.removeprefix("3 (").removesuffix(")").split(", ")) == ["always/gone", "hidden/gone", "opened/gone"]
 
 
+def test_no_acl_gives_a_hidden_version_back_unseen(make_server, tmp_path):
+    s = make_server()
+    s3 = s.client()
+    s3.create_bucket(Bucket="bkt", ObjectOwnership="ObjectWriter")
+    s.cli("bucket", "set", "bkt", "--versioning", "on")
+    for key, acl in ("deleted", "public-read"), ("overwritten", "public-read"), ("private", "private"):
+        s3.put_object(Bucket="bkt", Key=key, ACL=acl)
+    backup = back_up(s, tmp_path / "backup")
+    s3.put_object(Bucket="bkt", Key="overwritten")
+    for key in "deleted", "private":
+        s3.delete_object(Bucket="bkt", Key=key)
+    line = restore_and_start(s, backup)
+    assert (s.raw().request("GET", "bkt", "deleted", sign=False).status, line) == (503, "2 (bkt/deleted, bkt/overwritten)")
+
+
+def test_nothing_shows_who_was_barred_from_a_bucket_that_is_gone(make_server, tmp_path):
+    s = make_server()
+    s3 = s.client()
+    s3.create_bucket(Bucket="bkt")
+    s3.put_object(Bucket="bkt", Key="k")
+    add_user(s, "/ann")
+    backup = back_up(s, tmp_path / "backup")
+    s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": {
+        "Effect": "Deny", "Principal": {"AWS": iam(s).get_user(UserName="ann")["User"]["Arn"]},
+        "Action": "s3:GetObject", "Resource": "arn:aws:s3:::bkt/*"}}))
+    s3.delete_object(Bucket="bkt", Key="k")
+    s3.delete_bucket(Bucket="bkt")
+    line = restore_and_start(s, backup)
+    assert (answer(s, keys_of("ann"), bucket="bkt/k"), line) == (HELD, "1 (bkt/k)")
+
+
+def test_the_policy_of_a_key_may_go_by_tags_and_a_deleted_version_has_lost_them(make_server, tmp_path):
+    s = make_server()
+    s3 = s.client()
+    s3.create_bucket(Bucket="bkt")
+    for key in "deleted", "untagged":
+        s3.put_object(Bucket="bkt", Key=key, Tagging="shared=yes")
+    add_user(s, "/ann")
+    (tmp_path / "policy").write_text(reading("bkt/*", Condition=IS_SHARED))
+    key, secret = keys_of("guest")
+    s.cli("key", "add", "/ann", "--policy", str(tmp_path / "policy"), "--access-key", key, "--secret-key", secret)
+    backup = back_up(s, tmp_path / "backup")
+    for key in "deleted", "untagged":
+        s3.delete_object_tagging(Bucket="bkt", Key=key)
+    s3.delete_object(Bucket="bkt", Key="deleted")
+    line = restore_and_start(s, backup)
+    assert (answer(s, keys_of("guest"), bucket="bkt/deleted"), line) == (HELD, "2 (bkt/deleted, bkt/untagged)")
+
+
 def test_nobody_waits_unless_a_version_may_get_other_readers(make_server, tmp_path):
     s = make_server()
     s3 = s.client()
@@ -96,7 +149,7 @@ def test_nobody_waits_unless_a_version_may_get_other_readers(make_server, tmp_pa
 
     # A tag that a policy asks for is a grant.
     add_user(s, "/guest", granted=False)
-    allow_reading(s, "guest", "bkt/*", Condition={"StringEquals": {"s3:ExistingObjectTag/shared": "yes"}})
+    allow_reading(s, "guest", "bkt/*", Condition=IS_SHARED)
     backup = back_up(s, tmp_path / "second")
     s.client().delete_object_tagging(Bucket="bkt", Key="k")
     line = restore_and_start(s, backup)
@@ -155,6 +208,39 @@ def test_what_was_cut_off_gets_no_data(tmp_path, partitions):
             here.bucket = {"Bucket": name}
             here.drain()
         assert [there.s3.list_objects_v2(Bucket=f"bucket{n}")["KeyCount"] for n in range(4)] == [0, 0, 2, 1]
+
+
+def test_what_was_narrowed_stopped_or_deleted_sends_no_more(tmp_path):
+    def notify(prefix):
+        here.s3.put_bucket_notification_configuration(Bucket="bucket0", NotificationConfiguration={"QueueConfigurations": [{
+            "QueueArn": "arn:aws:sqs:::hook", "Events": ["s3:ObjectCreated:*"],
+            "Filter": {"Key": {"FilterRules": [{"Name": "prefix", "Value": prefix}]}}}]})
+
+    def outlets():
+        raw = here.server.raw()
+        return (json.loads(raw.request("GET", path="/-/links").body)["links"],
+                raw.request("GET", "bucket0", query={"notification": ""}).body,
+                here.server.cli("catalogue", "follow", check=False).stdout)
+
+    with contextlib.closing(Ends()) as ends:
+        for _ in range(2):
+            here, there = ends.new_bucket()
+        here.link("plain")
+        here.cli("event", "target", "add", "hook", "--url", f"http://127.0.0.1:{there.server.port}/hook")
+        notify("mail/")
+        there.s3.create_bucket(Bucket="copies")
+        here.cli("catalogue", "follow", "plain/copies")
+        backup = back_up(here.server, tmp_path / "backup")
+
+        here.cli("link", "rm", "bucket1")
+        here.s3.delete_bucket(Bucket="bucket1")
+        notify("mail/shared/")
+        here.cli("catalogue", "follow", "--stop")
+        before = outlets()
+        said = restore(here.server, backup).stdout
+        assert outlets() == before
+        for line in "link does not return: 1 (bucket1)", "notifications do not return: 1 (bucket0)", "stopped: 1 (copies)":
+            assert line in said, said
 
 
 def test_the_audit_settings_stay_as_they_are(make_server, tmp_path):
