@@ -150,8 +150,8 @@ def test_a_wait_fails_if_something_never_came(store, make_device):
 def test_a_wait_for_a_group_outlasts_the_server(store, make_device):
     d = keep(make_device())
     record(d, "cam/", 10)
+    edge(store, "group", "cars", "--bucket", "sensors", "--recipient", d.status()["recipients"][0])
     d.stop()
-    edge(store, "group", "cars", "--bucket", "sensors", "--recipient", d.recipient)
     edge(store, "move", d.name, "--group", "cars")
     edge(store, "enroll", "unborn", "--group", "cars")
     process, _ = waiting(store, "--group", "cars")

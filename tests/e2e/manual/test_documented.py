@@ -156,12 +156,14 @@ def test_edge(machines, serve):
     shown = [m.run("PARCELS.md", command, {"age1...": recipient})
              for command in docs.commands["PARCELS.md"]]
     assert "10%" in shown[0] and "detector.onnx" in shown[-1]
-    stop(agent)
-    agent = m.background("godwit-edge run --update-key " + signer)
-    m.until("godwit-edge flush")
-    shown = [m.run("HANDOVER.md", command, {"age1...": recipient}) for command in docs.commands["HANDOVER.md"]]
-    assert "s3://sensors/buyer/dev42/" in shown[-1]
-    m.until("godwit-edge flush && godwit edge show dev42 | grep 'changed hands'")
+    m.sh("godwit edge enroll sold --group cams > code; "
+         "godwit-edge-real enroll --data sold $(grep -o -- '--gateway [^ ]*' code) --code $(tail -1 code)")
+    sold = m.background("godwit-edge-real run --data sold --update-key " + signer)
+    shown = [m.run("HANDOVER.md", command, {"age1...": recipient, "dev42": "sold"})
+             for command in docs.commands["HANDOVER.md"]]
+    assert "s3://sensors/buyer/sold/" in shown[-1]
+    m.until("godwit-edge-real flush --data sold && godwit edge show sold | grep 'changed hands'")
+    stop(sold)
     m.run(DEVICES, "godwit edge revoke dev42")
     m.sh("godwit-edge put reading.json late.json")
     m.sh("godwit-edge flush", ok=False)
