@@ -14,6 +14,7 @@ from rig import manual_steps
 from rig.cluster import netlab
 from rig.edge import readers
 from rig.documented import BARE, DEVICES, NEEDS_OWN_MACHINE, OPERATING, ROOT
+from rig.manual_live import follow_live_readings
 from rig.manual_steps import (a_cluster, a_device, again, columns, docs, drill, drill_a_cluster, finish, ready,
                               recover, row, secrets, shrink, stop)
 from rig.util import eventually, need
@@ -849,6 +850,11 @@ def test_from_mqtt_to_a_chart_and_an_alert(machines):
         (alert["labels"]["alertname"], alert["state"]) for alert in json.loads(m.sh("cat alerts"))["data"]["alerts"]]
     assert out.count(".jsonl\n") == 1, out  # Only the listing after the flush has an object.
     assert m.sh("cat leaks; ls").split() == ["alerts", "bare", "build", "cool", "hot", "leaks", "packaging"]
+
+
+def test_live_readings(machines):
+    follow_live_readings(machines())
+    assert [command for page, command in docs.left() if page == "LIVE.md"] == []
 
 
 def test_from_a_camera_to_playback(machines):
