@@ -29,18 +29,20 @@ static const char *get_name(struct wire_reader *in)
 
 void live_piece_write(struct buf *out, const struct live_piece *p)
 {
-    CHECK(p->kind <= LIVE_LOGGED);
+    CHECK(p->kind <= LIVE_DELETION);
     put_u64(out, p->age_ms);
     put_u64(out, p->received_ms);
     put_u64(out, p->taken_ms);
     put_u64(out, p->site);
     put_u64(out, p->number);
     put_u64(out, p->erasure);
+    put_u64(out, p->outlived);
     put_u32(out, p->first_line);
     put_u8(out, p->kind);
     put_name(out, p->bucket);
     put_name(out, p->key);
     put_name(out, p->device);
+    put_blob(out, p->attrs, p->attrs_len);
     put_blob(out, p->bytes, p->len);
 }
 
@@ -55,13 +57,15 @@ bool live_piece_read(struct wire_reader *in, struct live_piece *out)
     out->site = get_u64(in);
     out->number = get_u64(in);
     out->erasure = get_u64(in);
+    out->outlived = get_u64(in);
     out->first_line = get_u32(in);
     out->kind = get_u8(in);
     out->bucket = get_name(in);
     out->key = get_name(in);
     out->device = get_name(in);
+    out->attrs = get_blob(in, BATCH_BYTES_MAX, &out->attrs_len);
     out->bytes = get_blob(in, BATCH_BYTES_MAX, &out->len);
-    if (out->kind > LIVE_LOGGED) {
+    if (out->kind > LIVE_DELETION) {
         wire_fail(in);
     }
     return wire_ok(in);

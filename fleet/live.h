@@ -8,9 +8,9 @@
  * Between servers and to followers, a piece has these little-endian fields:
  *
  *     u64 age     u64 received   u64 taken   u64 site   u64 device's number
- *     u64 erasure u32 first line u8 kind (enum live_kind)
+ *     u64 erasure u64 outlived   u32 first line   u8 kind (enum live_kind)
  *     the blobs bucket, key and device's name, each with a NUL at its end
- *     the blob of its bytes
+ *     the blobs of its metadata and of its bytes
  *
  * The answer to a follower begins with the magic "GWLV", u64 memory, u64
  * sequence, u32 denied and u8 has_begun. Pieces follow up to its end.
@@ -47,7 +47,10 @@ constexpr uint32_t LIVE_LINE_UNKNOWN = UINT32_MAX;
 enum live_kind : uint8_t {
     LIVE_PIECE,    /* lines that still wait on their device */
     LIVE_GATHERED, /* an object of readings that has just been stored */
-    LIVE_LOGGED,   /* the same for log lines */
+    LIVE_STORED,   /* the same for log lines, or for a single reading */
+    /* Readings were deleted below its key, which is a followed prefix. It has
+     * no device and no bytes. */
+    LIVE_DELETION,
 };
 
 /* It borrows its texts and bytes. */
@@ -55,12 +58,16 @@ struct live_piece {
     uint64_t age_ms;      /* since its request reached a server */
     uint64_t received_ms; /* by that server's clock */
     uint64_t taken_ms;    /* of its last line, by the device's clock */
+    uint64_t erasure;     /* the id of the newest one at its arrival */
     /* Only servers are told these: which bucket of its name it belongs to, its
-     * device, and the newest erasure at its arrival. */
-    uint64_t site, number, erasure;
+     * device, and the erasure up to which none selects it. */
+    uint64_t site, number, outlived;
     uint32_t first_line;
     enum live_kind kind;
     const char *bucket, *key, *device;
+    /* Its object's metadata as in s3_attrs.h, but none of a gather rule's. */
+    const uint8_t *attrs;
+    size_t attrs_len;
     const uint8_t *bytes;
     size_t len;
 };

@@ -7,6 +7,8 @@
 
 /* A larger reading may be a file, so it keeps its key too. */
 #define GATHER_SMALL 4096U
+/* Sealing adds at most this to a reading. */
+#define GATHER_SEAL_BYTES 2048U
 /* Of a reading in JSON; each large upload may hold so much in memory. Another
  * reading fits into a line up to GATHER_OTHER_MAX. */
 #define GATHER_JSON_MAX (256U * 1024)

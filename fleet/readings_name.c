@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 
 #define SUFFIX ".jsonl"
@@ -83,4 +84,13 @@ bool readings_name_parse_message(const char *name, struct readings_name *out)
     *out = (struct readings_name){(size_t)(slash - name), time_ms + ms,
                                   time_ms + ms + 1, 0};
     return true;
+}
+
+bool readings_name_suggests_readings(const char *name)
+{
+    const char *dot = strrchr(name_last(name), '.');
+
+    /* The dot of a time or of a number begins no extension. */
+    return dot == nullptr || (dot[1] >= '0' && dot[1] <= '9') ||
+           names_have_any_case(STRINGS(".json", SUFFIX), dot);
 }

@@ -40,5 +40,7 @@ bool readings_name_has_agent_id(const char *name);
 /* Parses the name of an MQTT message that was not gathered: TOPIC/TIME-NUMBER.
  * Its stem is the topic, without the slash. */
 bool readings_name_parse_message(const char *name, struct readings_name *out);
+/* Returns false if @name has the extension of a file that is no JSON. */
+[[nodiscard]] bool readings_name_suggests_readings(const char *name);
 
 #endif

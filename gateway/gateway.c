@@ -40,6 +40,12 @@ static bool is_auto(const struct server_options *o)
     return o->tls != NULL && strcmp(o->tls, "auto") == 0;
 }
 
+void gateway_tell_deletion(struct gateway *g, const char *bucket,
+                           const char *key)
+{
+    live_hub_tell_deletion(g->live, bucket, key);
+}
+
 bool gateway_is_https(const struct gateway *g)
 {
     return g->tls != NULL || g->store->options->tls_cert != NULL;

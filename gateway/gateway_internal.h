@@ -45,6 +45,9 @@ struct gateway {
 
 /* Is S3 served by TLS? */
 bool gateway_is_https(const struct gateway *g);
+/* Tells those who follow readings that @key was deleted. It never blocks. */
+void gateway_tell_deletion(struct gateway *g, const char *bucket,
+                           const char *key);
 
 /* The access key by which local commands sign (DATA/control). */
 #define CONTROL_KEY "GWCONTROL"

@@ -224,6 +224,21 @@ static struct readings_series *add_series(struct readings_board *b,
     return &k->series[k->count - 1];
 }
 
+static void note_foreign(struct readings_series *s,
+                         const struct readings_series *fresh)
+{
+    uint64_t time_ms = fresh->time_ms;
+
+    if (is_newer(fresh, s)) {
+        time_ms = s->time_ms;
+        if (s->tail.count > 0) {
+            time_ms =
+                larger_u64(time_ms, s->tail.points[s->tail.count - 1].time_ms);
+        }
+    }
+    s->foreign_ms = larger_u64(s->foreign_ms, time_ms);
+}
+
 /* Borrows the member, the text and the latest value of @fresh. */
 static void put_value(struct readings_board *b, struct readings_device *d,
                       struct readings_key *k,
@@ -238,6 +253,9 @@ static void put_value(struct readings_board *b, struct readings_device *d,
     }
     if (!is_first) {
         note_pause(s, fresh->time_ms);
+    }
+    if (!is_first && fresh->stream != s->stream) {
+        note_foreign(s, fresh);
     }
     if (fresh->type != READINGS_TEXT) {
         /* No gather rule keeps a reading from the archive for longer. */
@@ -255,6 +273,7 @@ static void put_value(struct readings_board *b, struct readings_device *d,
         s->time_ms = fresh->time_ms;
         s->received_ms = fresh->received_ms;
         s->key_hash = fresh->key_hash;
+        s->stream = fresh->stream;
         s->line = fresh->line;
     }
 }
@@ -574,6 +593,7 @@ void readings_board_add(struct readings_board *b, const struct reading *r)
         struct readings_series fresh = {.time_ms = r->time_ms,
                                         .received_ms = r->received_ms,
                                         .key_hash = key_hash,
+                                        .stream = r->stream,
                                         .line = r->line};
         struct readings_measure m;
 
@@ -587,6 +607,54 @@ void readings_board_add(struct readings_board *b, const struct reading *r)
         }
     }
     drop_empty_keys(b, d);
+}
+
+static void carry_series(struct readings_board *b, struct readings_device *d,
+                         const struct readings_key *from,
+                         const struct readings_series *former)
+{
+    struct readings_series *s;
+    struct readings_key *k;
+
+    if (from->recurs) {
+        stop_sharing(b, d, former->key_hash);
+    }
+    k = use_key(b, d, from->name);
+    k->recurs |= from->recurs;
+    k->line_hash = from->line_hash;
+    put_value(b, d, k, former);
+    s = find_series(k, former->member);
+    for (size_t i = 0; s != nullptr && i < former->tail.count; i++) {
+        if (former->tail.points[i].time_ms > former->foreign_ms) {
+            readings_tail_add(&s->tail, former->tail.points[i], b->tail_max);
+        }
+    }
+    if (s != nullptr && former->pauses_ms[0] > 0) {
+        memcpy(s->pauses_ms, former->pauses_ms, sizeof s->pauses_ms);
+    }
+    drop_empty_keys(b, d);
+}
+
+/* Each of the streams has brought @b a reading, so it has their devices. */
+void readings_board_carry(struct readings_board *b,
+                          const struct readings_board *former,
+                          const uint64_t *streams, size_t count)
+{
+    for (size_t i = 0; count > 0 && i < b->device_count; i++) {
+        const struct readings_device *d =
+            readings_board_find(former, b->devices[i]->name);
+
+        for (size_t k = 0; d != nullptr && k < d->key_count; k++) {
+            for (size_t n = 0; n < d->keys[k].count; n++) {
+                const struct readings_series *s = &d->keys[k].series[n];
+
+                if (bsearch(&s->stream, streams, count, sizeof *streams,
+                            order_u64) != nullptr) {
+                    carry_series(b, b->devices[i], &d->keys[k], s);
+                }
+            }
+        }
+    }
 }
 
 void readings_board_clear(struct readings_board *b)

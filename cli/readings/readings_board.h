@@ -53,6 +53,8 @@ struct readings_series {
     double number;
     uint64_t time_ms, received_ms;
     uint64_t key_hash; /* of the latest value's own key */
+    /* Its points after @foreign_ms all come from the latest value's stream. */
+    uint64_t stream, foreign_ms;
     uint32_t line;
     uint32_t pauses_ms[3]; /* between its last values; 0 if unknown */
     enum readings_type type;
@@ -92,6 +94,10 @@ struct readings_board {
 
 /* @r must have an id (readings_live.h). */
 void readings_board_add(struct readings_board *b, const struct reading *r);
+/* Adds to @b what @former surely has from one of the @count sorted @streams. */
+void readings_board_carry(struct readings_board *b,
+                          const struct readings_board *former,
+                          const uint64_t *streams, size_t count);
 /* Frees all that it has, and leaves it zeroed. */
 void readings_board_clear(struct readings_board *b);
 /* Returns nullptr if there is no such device. */

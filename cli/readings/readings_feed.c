@@ -16,8 +16,15 @@
 #include "fleet/live.h"
 
 constexpr uint64_t WAIT_MS = 1000; /* for a piece */
+/* A server that has lost its power says nothing, and another may take over. */
+constexpr uint64_t STALL_MS = 10'000;
 constexpr uint64_t SAVE_MS = 5000;
 constexpr uint64_t ERASURES_MS = 2000; /* between two looks for them */
+/* Deletions may go on for long, so a renewal for them pauses in proportion. */
+constexpr uint64_t RENEWAL_PAUSE_FACTOR = 10;
+/* A single reading that is younger may have replaced the one that was listed,
+ * and the next listing then brings it again. */
+constexpr uint64_t REPLACING_MS = 60'000;
 /* A listing reads every row below the prefix. So it pauses for many times as
  * long as it took, which bounds its share of a server's processor. */
 constexpr uint64_t LISTING_PAUSE_MIN_MS = 3000;
@@ -41,7 +48,9 @@ struct run {
     uint64_t listing_due_ms, listing_took_ms;
     size_t pruned_count;
     bool is_renewed;
-    uint64_t erasures, erasures_due_ms;
+    uint64_t erasures, covered_erasure, erasures_due_ms;
+    bool has_deletion; /* since the last renewal */
+    uint64_t deletion_due_ms;
     unsigned failures; /* in a row */
     bool was_denied;   /* the last turn */
     bool has_sink_failed;
@@ -49,6 +58,14 @@ struct run {
 };
 
 /* ---- lines ---- */
+
+static bool is_surely_listed(const struct run *run,
+                             const struct readings_lines *lines)
+{
+    return lines->is_listed && (!lines->origin->is_single ||
+                                lines->origin->received_ms + REPLACING_MS <
+                                    run->place.listing.time_ms);
+}
 
 static bool has_lines(void *arg, const struct readings_lines *lines)
 {
@@ -91,7 +108,8 @@ static int take_lines(void *arg, const struct readings_lines *lines,
     }
     if (range.from < range.to) {
         readings_seen_add(&run->place.seen, lines->stream, range,
-                          lines->is_listed, lines->origin->received_ms);
+                          is_surely_listed(run, lines),
+                          lines->origin->received_ms);
         run->has_changed = true;
     }
     return 0;
@@ -156,23 +174,48 @@ static int begin(struct run *run, struct err *err)
 
 /* ---- turns ---- */
 
-static int look_for_erasures(struct run *run, struct err *err)
+static int renew(struct run *run, bool is_for_erasure, struct err *err)
 {
-    const struct readings_feed *f = run->feed;
-    struct readings_listing present = {};
+    const struct readings_renewal renewal = {
+        .client = run->client,
+        .is_for_erasure = is_for_erasure,
+        .covered_erasure = run->covered_erasure,
+        .pending = &run->place.pending};
+    uint64_t begun_ms = clock_mono_ms(), now_ms;
     int rc;
 
-    if (f->renew == nullptr || clock_mono_ms() < run->erasures_due_ms) {
+    readings_seen_free(&run->place.seen);
+    rc = run->feed->renew(run->feed->arg, &renewal, err);
+    now_ms = clock_mono_ms();
+    if (rc == 0 && run->has_deletion) {
+        run->has_deletion = false;
+        run->deletion_due_ms =
+            now_ms + RENEWAL_PAUSE_FACTOR * (now_ms - begun_ms);
+    }
+    return rc;
+}
+
+static int look_for_removals(struct run *run, struct err *err)
+{
+    struct readings_listing present = {};
+    bool has_erasure;
+    int rc;
+
+    if (run->feed->renew == nullptr || clock_mono_ms() < run->erasures_due_ms) {
         return 0;
     }
     rc = ask_present(run, &present, err);
-    if (rc == 0 && (!run->is_renewed || present.erasures != run->erasures)) {
-        readings_seen_free(&run->place.seen);
-        rc = f->renew(f->arg, run->client, err);
-        run->is_renewed = rc == 0;
-        run->erasures = present.erasures;
+    has_erasure = !run->is_renewed || present.erasures != run->erasures;
+    if (rc == 0 && (has_erasure || (run->has_deletion &&
+                                    clock_mono_ms() >= run->deletion_due_ms))) {
+        rc = renew(run, has_erasure, err);
     }
-    run->erasures_due_ms = clock_mono_ms() + ERASURES_MS;
+    if (rc == 0) {
+        run->is_renewed = true;
+        run->erasures = present.erasures;
+        run->covered_erasure = present.newest_erasure;
+        run->erasures_due_ms = clock_mono_ms() + ERASURES_MS;
+    }
     readings_listing_free(&present);
     return rc;
 }
@@ -184,13 +227,16 @@ static int poll_pieces(struct run *run, struct err *err)
     struct readings_poll poll = {
         .wait_ms =
             smaller_u64(larger_u64(run->listing_due_ms, now) - now, WAIT_MS)};
+    int rc;
 
     /* A piece ages while the request is on its way, and while it waits. */
     poll.age_max_ms = smaller_u64(running_ms + WAIT_MS, LIVE_JOIN_MS);
     if (run->feed->takes_earlier) {
         poll.age_max_ms = INT64_MAX;
     }
-    return readings_live_poll(run->live, &poll, err);
+    rc = readings_live_poll(run->live, &poll, err);
+    run->has_deletion |= poll.has_deletion;
+    return rc;
 }
 
 /* An object that cannot be fetched stays pending, and holds up no other. */
@@ -230,7 +276,9 @@ static int list_page(struct run *run, struct err *err)
     }
     /* A follower that catches up must not remember all that it has missed. */
     if (has_ended || p->seen.count > 2 * run->pruned_count) {
-        readings_seen_prune(&p->seen, p->listing.time_ms);
+        readings_seen_prune(
+            &p->seen, p->listing.time_ms,
+            p->listing.until == nullptr && p->pending.count == 0);
         run->pruned_count = p->seen.count;
     }
     if (has_ended) {
@@ -247,8 +295,13 @@ static int list_page(struct run *run, struct err *err)
 static int connect_anew(struct run *run, struct err *err)
 {
     const struct readings_taker taker = {has_lines, take_lines, run};
-    int rc = cli_open(run->feed->options, &run->client, err);
+    struct cli_options options = *run->feed->options;
+    int rc;
 
+    if (options.answer_timeout_ms == 0) {
+        options.answer_timeout_ms = STALL_MS;
+    }
+    rc = cli_open(&options, &run->client, err);
     if (rc == 0) {
         run->live = readings_live_new(&run->job, run->client, &taker);
     }
@@ -275,7 +328,7 @@ static int take_turn(struct run *run, struct err *err)
     if (run->place.started_ms == 0 && (rc = begin(run, err)) != 0) {
         return rc;
     }
-    if ((rc = look_for_erasures(run, err)) != 0 ||
+    if ((rc = look_for_removals(run, err)) != 0 ||
         (rc = poll_pieces(run, err)) != 0 ||
         (rc = flush(run, false, err)) != 0) {
         return rc;

@@ -17,6 +17,16 @@
 #include "cli/readings/readings_run.h"
 
 struct cli_options;
+struct readings_arrivals;
+
+/* Says that readings which the feed has given may be gone. */
+struct readings_renewal {
+    struct s3_client *client;
+    bool is_for_erasure; /* and not only for a deletion */
+    /* Earlier renewals have covered the erasures up to this id. */
+    uint64_t covered_erasure;
+    struct readings_arrivals *pending; /* The feed fetches these later. */
+};
 
 struct readings_feed {
     /* A first start begins at the job's period, or without one at the present.
@@ -35,10 +45,10 @@ struct readings_feed {
      * @is_durable before the place is saved. */
     int (*flush)(void *arg, bool is_durable, struct err *err);
     /* Is called once the feed has a place, and again within seconds whenever
-     * an erasure in the bucket has begun or got on. If it returns
-     * ERR_UNAVAILABLE, it is called again later. Afterwards, the readings of
-     * earlier pieces come once more with their object. */
-    int (*renew)(void *arg, struct s3_client *c, struct err *err);
+     * an erasure in the bucket has begun or got on, or readings were deleted.
+     * If it returns ERR_UNAVAILABLE, it is called again later. Afterwards, the
+     * readings of earlier pieces come once more with their object. */
+    int (*renew)(void *arg, const struct readings_renewal *r, struct err *err);
     /* Gets why the store cannot be followed for now, and nullptr afterwards. */
     void (*trouble)(void *arg, const char *why);
     void *arg;

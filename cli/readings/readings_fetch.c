@@ -38,6 +38,7 @@ struct slot {
     char *device;
     bool is_log;
     uint32_t first_line;
+    uint64_t stored_ms;         /* to the second */
     uint64_t first_ms, last_ms; /* its readings lie between these */
     struct readings_single single;
 };
@@ -89,6 +90,7 @@ static int take_headers(void *arg, const struct s3_info *info, struct err *err)
         readings_single_describe(&info->response, &s->single);
     }
     take_times(s, info);
+    s->stored_ms = info->time_ms;
     s->first_line = live_first_line(
         http_response_header(&info->response, "x-amz-meta-" EDGE_FIRST_LINE),
         http_response_header(&info->response, "x-amz-meta-" EDGE_INDEX));
@@ -182,15 +184,14 @@ static enum readings_outcome open_slot(struct readings_fetcher *f,
 static int visit(struct readings_fetcher *f, const struct slot *s,
                  const struct readings_visitor *v, struct err *err)
 {
-    const struct reading_origin origin = {
-        .name = s->object->name,
-        .key = s->object->key,
-        .device = s->device,
-        .is_log = s->is_log,
-        .first_line = s->first_line,
-        .time_ms = s->object->time_ms,
-        .reach = s->object->reach,
-        .received_ms = s->object->received_ms};
+    struct reading_origin origin = {.name = s->object->name,
+                                    .key = s->object->key,
+                                    .device = s->device,
+                                    .is_log = s->is_log,
+                                    .first_line = s->first_line,
+                                    .time_ms = s->object->time_ms,
+                                    .reach = s->object->reach,
+                                    .received_ms = s->object->received_ms};
     const struct buf *text = NULL;
     bool single = s->object->kind != READINGS_LINES;
     enum readings_outcome outcome;
@@ -207,7 +208,11 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
     outcome = open_slot(f, s, &text, err);
     if (single && outcome == READINGS_READ) {
         readings_single_line(&s->single, s->object, s->device, text, &line);
+        origin.mark = readings_single_mark(&s->single, text);
         text = &line;
+        origin.is_single = true;
+        /* Its key may have got another reading since the listing. */
+        origin.received_ms = larger_u64(origin.received_ms, s->stored_ms);
     }
     if (outcome == READINGS_READ && v->text != nullptr) {
         rc = v->text(v->arg, &origin, text, err);

@@ -169,6 +169,7 @@ static int read_folder(const struct readings_job *job, const struct reader *r,
         source.prefix = prefix;
     }
     source.period = past->period;
+    source.needs_no_rule = true;
     source.objects_max = READINGS_HISTORY_OBJECTS_MAX;
     rc = readings_plan_make(r->client, &source, &plan, err);
     if (rc != 0 && rc != ERR_LIMIT) {

@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
-#include "cli/readings/readings_live.h"
 #include "cli/readings/readings_output.h"
 
 /* Devices that nobody has followed get so long to send their pieces. The wait
@@ -18,6 +17,11 @@
 constexpr uint64_t WAKING_MS = 600;
 constexpr uint64_t WAKING_MORE_MS = 100;
 constexpr uint64_t WAKING_MAX_MS = 3000;
+/* Earlier objects may have further keys. All folders share about so many of
+ * them, which take a fraction of a second. */
+constexpr uint64_t EARLIER_OBJECTS = 1000;
+constexpr uint64_t EARLIER_BYTES = 8 << 20;
+constexpr uint64_t DEPTH_MAX = 32; /* over a day of hourly objects */
 
 /* ---- the newest lines of an object ---- */
 
@@ -25,7 +29,7 @@ struct picking {
     const struct readings_job *job;
     reading_sink_f sink;
     void *arg;
-    bool shows_repeats; /* as readings_latest_stored does */
+    bool shows_repeats; /* as readings_latest_read does */
     bool has_given;     /* a row of the present line */
 };
 
@@ -150,33 +154,136 @@ static int pick(void *arg, const struct readings_lines *lines, struct err *err)
     return rc;
 }
 
-static int read_stored(struct readings_live *live, struct err *err)
+/* ---- the store ---- */
+
+struct pass {
+    size_t depth;
+    uint64_t objects, bytes; /* that were listed */
+    struct readings_arrivals failed;
+    struct err failure; /* of the last of those */
+};
+
+static int fetch_page(struct readings_live *live,
+                      struct readings_arrivals *page, struct pass *pass,
+                      struct err *err)
 {
-    struct readings_listing listing = {};
-    struct readings_arrivals found = {};
+    int rc;
+
+    for (size_t i = 0; i < page->count; i++) {
+        pass->objects++;
+        pass->bytes += page->items[i].size;
+    }
+    rc = readings_live_fetch(live, page, err);
+    if (rc != ERR_UNAVAILABLE) {
+        return rc;
+    }
+    pass->failure = *err;
+    readings_arrivals_move(page, &pass->failed);
+    return 0;
+}
+
+static int read_stored(struct readings_live *live, struct pass *pass,
+                       struct err *err)
+{
+    struct readings_listing listing = {.depth = pass->depth};
+    struct readings_arrivals page = {};
     int rc;
 
     do {
-        rc = readings_live_list(live, READINGS_NEWEST, &listing, &found, err);
+        rc = readings_live_list(live, READINGS_NEWEST, &listing, &page, err);
         if (rc == 0) {
-            rc = readings_live_fetch(live, &found, err);
+            rc = fetch_page(live, &page, pass, err);
         }
     } while (rc == 0 && listing.until != nullptr);
-    readings_arrivals_free(&found);
+    readings_arrivals_free(&page);
     readings_listing_free(&listing);
     return rc;
 }
 
-int readings_latest_stored(const struct readings_job *job, struct s3_client *c,
-                           reading_sink_f sink, void *arg, struct err *err)
+/* An earlier object may be sealed to a key that its owner has retired. So those
+ * that cannot be read are only named. */
+static int read_earlier(struct picking *p, struct s3_client *c,
+                        const struct pass *newest, struct err *err)
+{
+    struct readings_job job = *p->job;
+    struct readings_live *live;
+    struct pass earlier = {};
+    int rc;
+
+    if (newest->bytes > 0) {
+        earlier.depth = smaller_u64(
+            DEPTH_MAX, smaller_u64(EARLIER_OBJECTS / newest->objects,
+                                   EARLIER_BYTES / newest->bytes));
+    }
+    if (earlier.depth < 2) {
+        return 0;
+    }
+    job.skip_unreadable = true;
+    live = readings_live_new(&job, c,
+                             &(struct readings_taker){.take = pick, .arg = p});
+    rc = read_stored(live, &earlier, err);
+    if (earlier.failed.count > newest->failed.count) {
+        readings_say("skipped %s", earlier.failure.text);
+    }
+    readings_arrivals_free(&earlier.failed);
+    readings_live_free(live);
+    return rc;
+}
+
+/* Reads what the servers have, and what comes until @until_ms. */
+static int read_pieces(struct readings_live *live, uint64_t until_ms,
+                       struct err *err)
+{
+    uint64_t last_ms = clock_mono_ms() + WAKING_MAX_MS;
+    struct readings_poll poll = {.age_max_ms = INT64_MAX};
+    bool is_waking = until_ms > 0;
+
+    for (;;) {
+        int rc = readings_live_poll(live, &poll, err);
+        uint64_t now = clock_mono_ms();
+
+        if (is_waking && poll.pieces > 0) {
+            until_ms = larger_u64(until_ms, now + WAKING_MORE_MS);
+        }
+        if (rc != 0 || (poll.pieces == 0 && now >= until_ms) ||
+            now >= last_ms) {
+            return rc;
+        }
+        poll.wait_ms = larger_u64(until_ms, now) - now;
+    }
+}
+
+static int read_all(struct picking *p, struct s3_client *c, struct pass *newest,
+                    struct err *err)
+{
+    struct readings_live *live = readings_live_new(
+        p->job, c, &(struct readings_taker){.take = pick, .arg = p});
+    struct readings_poll first = {.age_max_ms = INT64_MAX};
+    uint64_t begun_ms = clock_mono_ms();
+    /* The devices wake while the objects are read. */
+    int rc = readings_live_poll(live, &first, err);
+
+    if (rc == 0 && (rc = read_stored(live, newest, err)) == 0 &&
+        (rc = read_earlier(p, c, newest, err)) == 0) {
+        rc = read_pieces(live, first.has_begun ? begun_ms + WAKING_MS : 0, err);
+    }
+    readings_live_free(live);
+    return rc;
+}
+
+int readings_latest_read(const struct readings_job *job, struct s3_client *c,
+                         struct readings_arrivals *failed, reading_sink_f sink,
+                         void *arg, struct err *err)
 {
     struct picking p = {
         .job = job, .sink = sink, .arg = arg, .shows_repeats = true};
-    struct readings_live *live = readings_live_new(
-        job, c, &(struct readings_taker){.take = pick, .arg = &p});
-    int rc = read_stored(live, err);
+    struct pass newest = {};
+    int rc = read_all(&p, c, &newest, err);
 
-    readings_live_free(live);
+    if (rc == 0) {
+        readings_arrivals_move(&newest.failed, failed);
+    }
+    readings_arrivals_free(&newest.failed);
     return rc;
 }
 
@@ -248,58 +355,28 @@ static void put_latest(const void *node, VISIT which, void *arg)
     }
 }
 
-/* Reads what the servers have, and what comes until @until_ms. */
-static int read_pieces(struct readings_live *live, uint64_t until_ms,
-                       struct err *err)
-{
-    uint64_t last_ms = clock_mono_ms() + WAKING_MAX_MS;
-    struct readings_poll poll = {.age_max_ms = INT64_MAX};
-    bool is_waking = until_ms > 0;
-
-    for (;;) {
-        int rc = readings_live_poll(live, &poll, err);
-        uint64_t now = clock_mono_ms();
-
-        if (is_waking && poll.pieces > 0) {
-            until_ms = larger_u64(until_ms, now + WAKING_MORE_MS);
-        }
-        if (rc != 0 || (poll.pieces == 0 && now >= until_ms) ||
-            now >= last_ms) {
-            return rc;
-        }
-        poll.wait_ms = larger_u64(until_ms, now) - now;
-    }
-}
-
 int readings_latest_print(const struct readings_job *job, struct s3_client *c,
                           struct err *err)
 {
     struct all_latest all = {};
     struct picking p = {.job = job, .sink = keep_newest, .arg = &all};
-    struct readings_live *live = readings_live_new(
-        job, c, &(struct readings_taker){.take = pick, .arg = &p});
-    struct readings_poll first = {.age_max_ms = INT64_MAX};
-    uint64_t begun_ms = clock_mono_ms();
-    /* The devices wake while the objects are read. */
-    int rc = readings_live_poll(live, &first, err);
+    struct pass newest = {};
+    int rc = read_all(&p, c, &newest, err);
 
-    if (rc == 0) {
-        rc = read_stored(live, err);
-    }
-    if (rc == 0) {
-        rc = read_pieces(live, first.has_begun ? begun_ms + WAKING_MS : 0, err);
+    if (rc == 0 && newest.failed.count > 0) {
+        rc = err_set(err, ERR_UNAVAILABLE, "%s", newest.failure.text);
     }
     if (rc == 0) {
         twalk_r(all.tree, put_latest, &all);
         if (all.text.len == 0 && !job->quiet) {
             readings_say(
-                "found no gathered readings and no log lines for this "
-                "prefix and these filters");
+                "found no readings and no log lines for this prefix and these "
+                "filters");
         }
         rc = readings_print(&all.text, err);
     }
     buf_wipe(&all.text);
     tdestroy(all.tree, latest_free);
-    readings_live_free(live);
+    readings_arrivals_free(&newest.failed);
     return rc;
 }

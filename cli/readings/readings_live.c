@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
@@ -14,6 +15,7 @@
 #include "base/wire.h"
 #include "cli/readings/readings_fetch.h"
 #include "cli/readings/readings_output.h"
+#include "cli/readings/readings_single.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "crypto/seal/seal_name.h"
@@ -34,6 +36,7 @@ struct readings_live {
     struct live_answer last[SERVERS_MAX]; /* of each server that has answered */
     size_t servers;                       /* ever */
     uint64_t skipped;
+    uint64_t begun_ms; /* monotonic */
     /* During a fetch: the objects that have failed, and why the last did. */
     struct readings_arrivals failed;
     struct err failure;
@@ -69,6 +72,7 @@ static int give_row(void *arg, const struct reading *r, struct err *err)
         return 0;
     }
     row.id = id;
+    row.stream = g->lines->stream;
     row.line = g->number;
     for (size_t i = 0; g->job->shape.senml && i < r->count; i++) {
         if (strcmp(r->members[i].name, "n") == 0) {
@@ -99,6 +103,21 @@ int readings_lines_give(const struct readings_job *job,
 
 /* ---- names ---- */
 
+/* A message's name is its own, whereas other keys may be used again. */
+static void identify_single(struct readings_lines *lines)
+{
+    const char *name = lines->origin->name;
+    struct readings_name n;
+    uint8_t sum[DIGEST_MAX];
+
+    digest_of(DIGEST_XXHASH128, name, strlen(name), sum);
+    lines->is_whole = true;
+    lines->stream = load_u64(sum);
+    if (!readings_name_parse_message(name, &n)) {
+        lines->stream ^= lines->origin->mark;
+    }
+}
+
 /* Sets the stream of @lines, which have the plain name of an agent's object. */
 static void identify(struct readings_lines *lines)
 {
@@ -108,7 +127,11 @@ static void identify(struct readings_lines *lines)
     bool is_valid = readings_name_parse(name, &n);
     uint8_t sum[DIGEST_MAX];
 
-    CHECK(is_valid);
+    CHECK(is_valid != lines->origin->is_single);
+    if (!is_valid) {
+        identify_single(lines);
+        return;
+    }
     lines->is_whole = n.tag % 2 == 0 || first == LIVE_LINE_UNKNOWN;
     lines->first = lines->is_whole ? 0 : first;
     lines->stream = n.tag - n.tag % 2;
@@ -141,33 +164,48 @@ static int unreadable(struct readings_live *l, const char *name,
     return 0;
 }
 
-/* Sets *@out to the plain name of @key, which the caller frees, or to nullptr
- * if that is no name of readings. */
-static int open_name(struct readings_live *l, const char *key, char **out,
-                     struct readings_name *n, struct err *err)
+/* @err has the reason. A small file is no reading that could be missed. */
+static int unreadable_object(struct readings_live *l,
+                             const struct readings_object *o, struct err *err)
+{
+    return readings_name_suggests_readings(o->name)
+               ? unreadable(l, o->name, err->text, err)
+               : 0;
+}
+
+/* Completes @o, which has its key and size. The caller frees its name, which
+ * stays nullptr if it can have no readings. */
+static int open_name(struct readings_live *l, struct readings_object *o,
+                     struct err *err)
 {
     const struct seal_names *names = l->job->source.names;
+    struct readings_name n = {.time_ms = o->received_ms};
     struct buf plain = {};
-    bool is_sealed;
 
     if (names == nullptr ||
-        seal_name_open(names, key, strlen(key), &plain, nullptr) != 0 ||
+        seal_name_open(names, o->key, strlen(o->key), &plain, nullptr) != 0 ||
         plain.len == 0) {
-        buf_clear(&plain);
-        buf_str(&plain, key);
+        buf_free(&plain);
+        if (seal_name_formed(o->key, strlen(o->key))) {
+            return unreadable(l, o->key,
+                              "its name is sealed: give its key with --names",
+                              err);
+        }
+        buf_str(&plain, o->key);
     }
-    *out = nullptr;
-    if (readings_name_parse((const char *)plain.data, n)) {
-        *out = (char *)plain.data;
+    o->kind = READINGS_PUT;
+    if (readings_name_parse((const char *)plain.data, &n)) {
+        o->kind = READINGS_LINES;
+    } else if (!readings_single_is_small(o->size)) {
+        buf_free(&plain);
         return 0;
+    } else if (readings_name_parse_message((const char *)plain.data, &n)) {
+        o->kind = READINGS_MESSAGE;
     }
-    is_sealed = seal_name_formed((const char *)plain.data, plain.len);
-    buf_free(&plain);
-    if (!is_sealed) {
-        return 0;
-    }
-    return unreadable(l, key, "its name is sealed: give its key with --names",
-                      err);
+    o->name = (char *)plain.data;
+    o->time_ms = n.time_ms;
+    o->needs_no_rule = o->kind != READINGS_LINES;
+    return 0;
 }
 
 static bool is_unwanted(const struct readings_live *l,
@@ -202,44 +240,75 @@ static int refuse_store(struct err *err)
 
 /* ---- pieces ---- */
 
+static int take_single(struct readings_live *l, const struct live_piece *p,
+                       const struct readings_object *o,
+                       struct reading_origin origin, const struct buf *text,
+                       struct err *err)
+{
+    struct readings_lines lines = {.origin = &origin};
+    struct readings_single single = {};
+    struct buf line = {};
+    int rc;
+
+    readings_single_describe_attrs(p->attrs, p->attrs_len, p->taken_ms,
+                                   &single);
+    readings_single_line(&single, o, p->device, text, &line);
+    origin.mark = readings_single_mark(&single, text);
+    identify(&lines);
+    lines.text = (const char *)line.data;
+    lines.len = line.len;
+    rc = l->taker.take(l->taker.arg, &lines, err);
+    buf_free(&single.meta);
+    buf_wipe(&line);
+    return rc;
+}
+
 static int open_piece(struct readings_live *l, const struct live_piece *p,
-                      struct readings_lines *lines, struct err *err)
+                      const struct readings_object *o, struct err *err)
 {
     const struct buf sealed = {.data = (uint8_t *)p->bytes, .len = p->len};
+    const struct reading_origin origin = {
+        .name = o->name,
+        .key = p->key,
+        .device = p->device,
+        .is_log = p->kind == LIVE_STORED && o->kind == READINGS_LINES,
+        .first_line = p->first_line,
+        .time_ms = o->time_ms,
+        .received_ms = p->received_ms,
+        .is_single = o->kind != READINGS_LINES,
+        .is_waiting = p->kind == LIVE_PIECE,
+        .erasure = p->erasure};
+    struct readings_lines lines = {.origin = &origin};
     const struct buf *text;
 
-    if (readings_fetcher_open(l->fetcher, &sealed, &text, err) != 0) {
-        return unreadable(l, lines->origin->name, err->text, err);
+    identify(&lines);
+    /* A piece that claimed to be whole would hide its object's other lines. */
+    if ((origin.is_waiting && lines.is_whole) ||
+        (!origin.is_single && is_unwanted(l, &lines))) {
+        return 0;
     }
-    lines->text = (const char *)text->data;
-    lines->len = text->len;
-    return l->taker.take(l->taker.arg, lines, err);
+    if (readings_fetcher_open(l->fetcher, &sealed, &text, err) != 0) {
+        return unreadable_object(l, o, err);
+    }
+    if (origin.is_single) {
+        return take_single(l, p, o, origin, text, err);
+    }
+    lines.text = (const char *)text->data;
+    lines.len = text->len;
+    return l->taker.take(l->taker.arg, &lines, err);
 }
 
 static int take_piece(struct readings_live *l, const struct live_piece *p,
                       struct err *err)
 {
-    struct reading_origin origin = {.key = p->key,
-                                    .device = p->device,
-                                    .is_log = p->kind == LIVE_LOGGED,
-                                    .first_line = p->first_line,
-                                    .received_ms = p->received_ms};
-    struct readings_lines lines = {.origin = &origin};
-    struct readings_name n;
-    char *name;
-    int rc = open_name(l, p->key, &name, &n, err);
+    struct readings_object o = {
+        .key = (char *)p->key, .size = p->len, .received_ms = p->received_ms};
+    int rc = open_name(l, &o, err);
 
-    if (name == nullptr) {
-        return rc;
+    if (o.name != nullptr) {
+        rc = open_piece(l, p, &o, err);
     }
-    origin.name = name;
-    origin.time_ms = n.time_ms;
-    identify(&lines);
-    /* A piece that claimed to be whole would hide its object's other lines. */
-    if (!(p->kind == LIVE_PIECE && lines.is_whole) && !is_unwanted(l, &lines)) {
-        rc = open_piece(l, p, &lines, err);
-    }
-    free(name);
+    free(o.name);
     return rc;
 }
 
@@ -257,6 +326,7 @@ static void note_answer(struct readings_live *l, const struct live_answer *a)
 static int take_answer(struct readings_live *l, const struct buf *body,
                        struct readings_poll *p, struct err *err)
 {
+    uint64_t running_ms = clock_mono_ms() - l->begun_ms;
     struct live_answer answer;
     struct live_piece piece;
     struct wire_reader in;
@@ -268,7 +338,11 @@ static int take_answer(struct readings_live *l, const struct buf *body,
     }
     p->has_begun = answer.has_begun;
     for (; rc == 0 && live_piece_read(&in, &piece); p->pieces++) {
-        rc = take_piece(l, &piece, err);
+        p->has_deletion |= piece.kind == LIVE_DELETION;
+        if (piece.kind == LIVE_PIECE ||
+            (piece.kind != LIVE_DELETION && piece.age_ms <= running_ms)) {
+            rc = take_piece(l, &piece, err);
+        }
     }
     if (rc != 0) {
         return rc;
@@ -293,6 +367,7 @@ int readings_live_poll(struct readings_live *l, struct readings_poll *p,
                    l->last[i].memory, l->last[i].sequence);
     }
     p->pieces = 0;
+    p->has_deletion = false;
     rc = ask(l,
              STRINGS("live", "", "prefix", l->job->source.prefix, "wait",
                      DECIMAL(p->wait_ms), "age", DECIMAL(p->age_max_ms),
@@ -313,6 +388,24 @@ void readings_arrivals_add(struct readings_arrivals *all,
 {
     all->items = array_grow(all->items, all->count, sizeof a);
     all->items[all->count++] = a;
+}
+
+void readings_arrivals_move(struct readings_arrivals *from,
+                            struct readings_arrivals *to)
+{
+    for (size_t i = 0; i < from->count; i++) {
+        size_t at = 0;
+
+        while (at < to->count &&
+               strcmp(to->items[at].key, from->items[i].key) != 0) {
+            at++;
+        }
+        if (at == to->count) {
+            readings_arrivals_add(to, from->items[i]);
+            from->items[i].key = nullptr;
+        }
+    }
+    readings_arrivals_free(from);
 }
 
 void readings_arrivals_free(struct readings_arrivals *all)
@@ -347,6 +440,7 @@ static void take_page(const struct json_node *page,
     }
     listing->time_ms = json_u64_or(page, "time_ms", 0);
     listing->erasures = json_u64_or(page, "erasures", 0);
+    listing->newest_erasure = json_u64_or(page, "newest_erasure", 0);
     listing->partition = json_u64_or(page, "partition", 0);
     free(listing->until);
     free(listing->after);
@@ -374,7 +468,8 @@ int readings_live_list(struct readings_live *l, enum readings_which which,
         STRINGS("arrivals", names[which], "prefix", l->job->source.prefix,
                 "since", listing->since, "since-ms", DECIMAL(listing->since_ms),
                 "until", listing->until, "after", listing->after, "partition",
-                DECIMAL(listing->partition)),
+                DECIMAL(listing->partition), "depth",
+                listing->depth > 0 ? DECIMAL(listing->depth) : nullptr),
         &body, err);
 
     if (rc == 0 && (json_tree_read_large(body.data, body.len, PAGE_NODES_MAX,
@@ -411,7 +506,7 @@ static int after_object(void *arg, const struct readings_object *o,
     struct readings_live *l = arg;
 
     if (outcome == READINGS_UNREADABLE || outcome == READINGS_DENIED) {
-        return unreadable(l, o->name, err->text, err);
+        return unreadable_object(l, o, err);
     }
     if (outcome == READINGS_FAILED) {
         err_set(&l->failure, ERR_UNAVAILABLE, "s3://%s/%.200s: %s",
@@ -431,24 +526,22 @@ static int plan_object(struct readings_live *l,
     struct reading_origin origin = {.first_line = LIVE_LINE_UNKNOWN,
                                     .received_ms = a->received_ms};
     struct readings_lines lines = {.origin = &origin, .is_listed = true};
-    struct readings_name n;
-    int rc = open_name(l, a->key, &o->name, &n, err);
+    int rc;
 
-    if (o->name == nullptr) {
+    *o = (struct readings_object){
+        .key = a->key, .size = a->size, .received_ms = a->received_ms};
+    rc = open_name(l, o, err);
+    /* Only its content tells which reading a key of a program's choice has. */
+    if (o->name == nullptr || o->kind == READINGS_PUT) {
         return rc;
     }
     origin.name = o->name;
+    origin.is_single = o->kind == READINGS_MESSAGE;
     identify(&lines);
     if (is_unwanted(l, &lines)) {
         free(o->name);
         o->name = nullptr;
-        return 0;
     }
-    o->key = a->key;
-    o->time_ms = n.time_ms;
-    o->received_ms = a->received_ms;
-    o->size = a->size;
-    o->kind = READINGS_LINES;
     return 0;
 }
 
@@ -497,6 +590,7 @@ struct readings_live *readings_live_new(const struct readings_job *job,
     l->job = job;
     l->client = c;
     l->taker = *taker;
+    l->begun_ms = clock_mono_ms();
     l->fetcher = readings_fetcher_new(c, job->source.bucket, &job->identities);
     return l;
 }

@@ -54,10 +54,13 @@ struct readings_poll {
     uint64_t age_max_ms; /* older pieces are left out */
     /* The call sets these. */
     size_t pieces;
-    bool has_begun; /* as in struct live_answer */
+    bool has_begun;    /* as in struct live_answer */
+    bool has_deletion; /* of readings below the prefix */
 };
 
-/* Passes the pieces that it has not had yet to the taker. */
+/* Passes the pieces that it has not had yet to the taker. It leaves objects
+ * that were stored before @l was made to the listing, because they may be gone.
+ */
 [[nodiscard]] int readings_live_poll(struct readings_live *l,
                                      struct readings_poll *p, struct err *err);
 
@@ -75,6 +78,9 @@ struct readings_arrivals {
 /* Takes @a. */
 void readings_arrivals_add(struct readings_arrivals *all,
                            struct readings_arrival a);
+/* Empties @from, and adds those of its keys to @to that this lacks. */
+void readings_arrivals_move(struct readings_arrivals *from,
+                            struct readings_arrivals *to);
 void readings_arrivals_free(struct readings_arrivals *all);
 
 /* A listing of arrivals. It starts zeroed, and owns its texts. */
@@ -83,11 +89,13 @@ struct readings_listing {
      * @since_ms. */
     char *since;
     uint64_t since_ms;
+    size_t depth; /* of READINGS_NEWEST, in each folder; 0 stands for 1 */
     /* While it is under way: where it ends, and how far it has come. */
     char *until, *after;
     uint64_t partition;
-    /* The last answer gave the store's time, and its mark of erasures. */
-    uint64_t time_ms, erasures;
+    /* The last answer gave the store's time, its mark of erasures, and the id
+     * of the newest one that the mark covers. */
+    uint64_t time_ms, erasures, newest_erasure;
 };
 
 void readings_listing_free(struct readings_listing *listing);

@@ -184,6 +184,15 @@ static void take_single(struct listing *l, const struct s3_object *listed,
     bool has_no_time = listed->headers.len > 0 && !clue.has_bounds;
 
     clue.is_gathered = !l->source->has_own_times && (is_message || has_no_time);
+    /* Without a rule, a device may have millions of messages. */
+    if (l->source->needs_no_rule && is_message && clue.is_gathered &&
+        !readings_span_has(l->source->period, n.time_ms)) {
+        n.stem_len++; /* Its time follows the slash. */
+        if (l->source->names == nullptr) {
+            l->skip_to = readings_skip(l->source->period, name, &n, true);
+        }
+        return;
+    }
     if ((is_message || readings_single_may_have(listed->size)) &&
         l->singles.count < SIGHTINGS_MAX) {
         add(l, &l->singles, listed, name, &n, &clue,
@@ -379,7 +388,8 @@ static int list(struct s3_client *c, const struct readings_source *s,
         for (size_t i = 0; i < page.object_count; i++) {
             take(found, &page.objects[i]);
         }
-        if (found->plan.count > max) {
+        if (found->plan.count + (s->needs_no_rule ? found->singles.count : 0) >
+            max) {
             rc = err_set(err, ERR_LIMIT,
                          "more than %zu objects are selected: choose a shorter "
                          "period or a longer prefix",
@@ -455,7 +465,9 @@ static void add_singles(struct listing *l)
     readings_stems_sort(&l->stems);
     for (size_t i = 0; i < l->singles.count; i++) {
         struct readings_object *o = &l->singles.objects[i];
-        if (readings_stems_admit(&l->stems, o)) {
+        o->needs_no_rule =
+            l->source->needs_no_rule && readings_single_is_small(o->size);
+        if (o->needs_no_rule || readings_stems_admit(&l->stems, o)) {
             p->objects = array_grow(p->objects, p->count, sizeof *o);
             p->objects[p->count++] = *o;
             p->puts += o->kind == READINGS_PUT;

@@ -30,6 +30,7 @@ struct readings_source {
     bool has_own_times; /* The rows get their times from their content. */
     /* An object of an hour outside the period joins the nearest hour inside. */
     bool is_for_folder;
+    bool needs_no_rule; /* as in struct readings_object, for all small ones */
     size_t objects_max; /* 0 stands for READINGS_OBJECTS_MAX */
 };
 
@@ -49,6 +50,8 @@ struct readings_object {
     struct readings_span reach;
     uint8_t etag[16]; /* a hash of the ETag */
     enum readings_kind kind;
+    /* A single reading counts although no rule's objects lie beside it. */
+    bool needs_no_rule;
     struct {
         uint64_t first_ms;
         size_t stem_len;

@@ -27,6 +27,12 @@ struct reading_origin {
     uint32_t first_line; /* as in struct live_piece */
     uint64_t time_ms, received_ms;
     struct readings_span reach;
+    bool is_single; /* It is one reading, which no rule has gathered. */
+    uint64_t mark;  /* tells that from other readings under its key */
+    /* Its lines still wait on their device, and came live while this was the id
+     * of the newest erasure. */
+    bool is_waiting;
+    uint64_t erasure;
 };
 
 struct reading_member {
@@ -47,8 +53,9 @@ struct reading {
     struct reading_member *members;
     size_t count;
     /* Only readings_live.h sets these: its id, the name of its SenML record if
-     * it is one, and its line's number in its stream. */
+     * it is one, its stream, and its line's number there. */
     const char *id, *record;
+    uint64_t stream;
     uint32_t line;
     uint64_t now_ms; /* Unless this is 0, the reading is shown with its age. */
 };

@@ -150,13 +150,17 @@ static bool is_all_listed(const struct stream *stream)
     return true;
 }
 
-void readings_seen_prune(struct readings_seen *s, uint64_t now_ms)
+void readings_seen_prune(struct readings_seen *s, uint64_t now_ms,
+                         bool is_complete)
 {
     struct streams all = streams_of(s);
 
     for (size_t i = 0; i < all.count; i++) {
         struct stream *stream = all.items[i];
-        uint64_t lasts_ms = is_all_listed(stream) ? SETTLED_MS : ABANDONED_MS;
+        bool is_done =
+            is_all_listed(stream) ||
+            (is_complete && ranges_have(&stream->given, READINGS_WHOLE));
+        uint64_t lasts_ms = is_done ? SETTLED_MS : ABANDONED_MS;
 
         if (now_ms > lasts_ms && stream->received_ms < now_ms - lasts_ms) {
             tdelete(stream, &s->tree, by_id);

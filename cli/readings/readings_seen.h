@@ -43,8 +43,10 @@ constexpr struct readings_range READINGS_WHOLE = {0, UINT32_MAX};
 void readings_seen_add(struct readings_seen *s, uint64_t stream,
                        struct readings_range r, bool is_listed,
                        uint64_t received_ms);
-/* Call it only when the listing cannot bring again what it has brought. */
-void readings_seen_prune(struct readings_seen *s, uint64_t now_ms);
+/* Call it only when the listing cannot bring again what it has brought. If it
+ * @is_complete up to @now_ms, it will not bring a replaced object either. */
+void readings_seen_prune(struct readings_seen *s, uint64_t now_ms,
+                         bool is_complete);
 
 void readings_seen_write(const struct readings_seen *s, struct buf *out);
 /* Adds what readings_seen_write wrote. wire_ok tells whether that was valid. */

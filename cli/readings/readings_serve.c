@@ -5,10 +5,12 @@
 #include <string.h>
 #include <sys/prctl.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/number.h"
 #include "base/rng.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/client_key.h"
@@ -42,45 +44,91 @@ static void announce(const struct serving *s)
     fflush(stdout);
 }
 
+/* Only this thread changes the board, so it reads without the lock. */
+static void tell_bound(struct serving *s)
+{
+    if (s->site.board.bound != nullptr && !s->has_told_bound) {
+        s->has_told_bound = true;
+        readings_say("%s", s->site.board.bound);
+    }
+}
+
 static int take_reading(void *arg, const struct reading *r, struct err *)
 {
     struct serving *s = arg;
-    const char *bound;
 
     pthread_mutex_lock(&s->site.lock);
     readings_board_add(&s->site.board, r);
-    bound = s->site.board.bound;
     pthread_mutex_unlock(&s->site.lock);
-    if (bound != nullptr && !s->has_told_bound) {
-        s->has_told_bound = true;
-        readings_say("%s", bound);
+    tell_bound(s);
+    return 0;
+}
+
+struct loading {
+    struct readings_board board;
+    uint64_t covered_erasure;
+    /* A server has kept a piece of these through all later erasures. So their
+     * lines still wait on their devices, and none of those selects them. */
+    uint64_t *streams;
+    size_t count;
+};
+
+static int load_reading(void *arg, const struct reading *r, struct err *)
+{
+    struct loading *l = arg;
+
+    readings_board_add(&l->board, r);
+    if (r->origin->is_waiting && r->origin->erasure <= l->covered_erasure &&
+        (l->count == 0 || l->streams[l->count - 1] != r->stream)) {
+        l->streams = array_grow(l->streams, l->count, sizeof *l->streams);
+        l->streams[l->count++] = r->stream;
     }
     return 0;
 }
 
-/* Only the store knows what an erasure has covered, so all values go. */
-static int renew(void *arg, struct s3_client *c, struct err *err)
+/* Leaves the former board in @board. */
+static void replace_board(struct readings_site *site,
+                          struct readings_board *board, bool is_loaded,
+                          bool is_for_erasure)
+{
+    struct readings_board former = site->board;
+
+    pthread_mutex_lock(&site->lock);
+    site->board = *board;
+    site->era = rng_u64();
+    site->erasures += is_for_erasure;
+    site->is_loaded = is_loaded;
+    pthread_mutex_unlock(&site->lock);
+    *board = former;
+}
+
+/* Only the store knows what is gone, so the values are loaded anew. The former
+ * ones stay meanwhile, because Prometheus ends the alert of a missing series.
+ */
+static int renew(void *arg, const struct readings_renewal *r, struct err *err)
 {
     struct serving *s = arg;
-    int rc;
+    struct loading l = {.covered_erasure = r->covered_erasure};
+    int rc = readings_latest_read(s->job, r->client, r->pending, load_reading,
+                                  &l, err);
 
-    pthread_mutex_lock(&s->site.lock);
-    readings_board_clear(&s->site.board);
-    s->site.era = rng_u64();
-    s->site.is_loaded = false;
-    pthread_mutex_unlock(&s->site.lock);
-    rc = readings_latest_stored(s->job, c, take_reading, s, err);
     if (rc != 0) {
-        return rc;
+        readings_board_clear(&l.board);
+    } else if (l.count > 0) {
+        qsort(l.streams, l.count, sizeof *l.streams, order_u64);
+        readings_board_carry(&l.board, &s->site.board, l.streams, l.count);
     }
-    pthread_mutex_lock(&s->site.lock);
-    s->site.is_loaded = true;
-    pthread_mutex_unlock(&s->site.lock);
-    if (!s->has_announced) {
+    if (rc == 0 || r->is_for_erasure) {
+        replace_board(&s->site, &l.board, rc == 0, r->is_for_erasure);
+    }
+    readings_board_clear(&l.board);
+    free(l.streams);
+    tell_bound(s);
+    if (rc == 0 && !s->has_announced) {
         s->has_announced = true;
         announce(s);
     }
-    return 0;
+    return rc;
 }
 
 static void note_trouble(void *arg, const char *why)

@@ -11,15 +11,17 @@
 #include "base/names.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "base/wire.h"
 #include "cli/readings/readings_plan.h"
 #include "client/s3_client.h"
 #include "crypto/base64.h"
+#include "crypto/digest.h"
 #include "fleet/edge_policy.h"
 #include "fleet/reading_line.h"
 #include "fleet/readings_name.h"
 #include "policy/metadata.h"
+#include "store/documents/s3_attrs.h"
 
-#define SEAL_BYTES 2048 /* that sealing adds to a reading, at most */
 #define NAME_STEP_MS \
     1000 /* the time in a gathered object's name is rounded down */
 /* A reading's line is timed after the sync of its own object. */
@@ -100,16 +102,17 @@ bool readings_single_is_like_file(const struct readings_object *o)
     return o->kind == READINGS_PUT && strchr(name_last(o->name), '.') != NULL;
 }
 
-static bool may_be_small(const struct readings_object *o)
+bool readings_single_is_small(uint64_t stored_bytes)
 {
-    return o->size <= GATHER_SMALL + SEAL_BYTES;
+    return stored_bytes <= GATHER_SMALL + GATHER_SEAL_BYTES;
 }
 
 /* A small object has no line. After the rule began, it is either a watched
  * file, or from a time when the rule was off. */
 static bool counts_at_any_time(const struct readings_object *o)
 {
-    return !readings_single_is_like_file(o) && may_be_small(o);
+    return !readings_single_is_like_file(o) &&
+           readings_single_is_small(o->size);
 }
 
 bool readings_stems_admit(const struct readings_stems *s,
@@ -143,7 +146,7 @@ bool readings_stems_doubt(const struct readings_stems *s,
     const struct readings_stem *stem = stem_of(s, o->name);
 
     return stem != NULL && !stem->old &&
-           (may_be_small(o) ||
+           (readings_single_is_small(o->size) ||
             o->received_ms > stem->last_received_ms + OVERTAKE_MS);
 }
 
@@ -157,7 +160,8 @@ void readings_stems_free(struct readings_stems *s)
 
 bool readings_single_may_have(uint64_t stored_bytes)
 {
-    return stored_bytes > 0 && stored_bytes <= GATHER_JSON_MAX + SEAL_BYTES;
+    return stored_bytes > 0 &&
+           stored_bytes <= GATHER_JSON_MAX + GATHER_SEAL_BYTES;
 }
 
 /* ---- by the object ---- */
@@ -167,41 +171,84 @@ static bool begins(const char *name, const char *head)
     return strncasecmp(name, head, strlen(head)) == 0;
 }
 
+struct describing {
+    struct readings_single *single;
+    struct json_writer meta;
+    size_t fields;
+};
+
+static struct describing begin_describing(struct readings_single *s)
+{
+    buf_clear(&s->meta);
+    *s = (struct readings_single){.meta = s->meta};
+    return (struct describing){s, json_write_start(&s->meta), 0};
+}
+
+static bool take_header(void *arg, const char *name, const char *value)
+{
+    struct describing *d = arg;
+    struct readings_single *s = d->single;
+
+    if (text_ieq(name, METADATA_HEADER METADATA_OWN "device-time") &&
+        !text_parse_rfc3339(value, &s->time_ms)) {
+        s->time_ms = 0;
+    }
+    s->is_watched |= text_ieq(name, METADATA_HEADER GATHER_WATCHED);
+    s->keeps_key |= names_have_any_case(
+        STRINGS("Cache-Control", "Expires", "Content-Disposition",
+                "Content-Encoding", "Content-Language"),
+        name);
+    if (begins(name, METADATA_HEADER) &&
+        !begins(name, METADATA_HEADER METADATA_OWN)) {
+        json_write_text(&d->meta, name + strlen(METADATA_HEADER), value);
+        d->fields++;
+    }
+    return true;
+}
+
+static void end_describing(struct describing *d)
+{
+    struct readings_single *s = d->single;
+    bool fits;
+
+    json_write_finish(&d->meta);
+    fits = d->fields <= GATHER_META_MAX && s->meta.len <= GATHER_META_BYTES_MAX;
+    s->keeps_key |= !fits;
+    if (d->fields == 0 || !fits) {
+        buf_clear(&s->meta);
+    }
+}
+
 void readings_single_describe(const struct http_response *r,
                               struct readings_single *out)
 {
-    static const char *const kept[] = {"Cache-Control", "Expires",
-                                       "Content-Disposition",
-                                       "Content-Encoding", "Content-Language"};
-    const char *time =
-        http_response_header(r, METADATA_HEADER METADATA_OWN "device-time");
-    struct json_writer w;
-    size_t fields = 0;
+    struct describing d = begin_describing(out);
 
-    out->is_watched =
-        http_response_header(r, METADATA_HEADER GATHER_WATCHED) != NULL;
-    buf_clear(&out->meta);
-    w = json_write_start(&out->meta);
-    if (time == NULL || !text_parse_rfc3339(time, &out->time_ms)) {
-        out->time_ms = 0;
-    }
     for (size_t i = 0; i < r->header_count; i++) {
-        const struct http_header *h = &r->headers[i];
-        if (begins(h->name, METADATA_HEADER) &&
-            !begins(h->name, METADATA_HEADER METADATA_OWN)) {
-            json_write_text(&w, h->name + strlen(METADATA_HEADER), h->value);
-            fields++;
-        }
+        (void)take_header(&d, r->headers[i].name, r->headers[i].value);
     }
-    json_write_finish(&w);
-    out->keeps_key =
-        fields > GATHER_META_MAX || out->meta.len > GATHER_META_BYTES_MAX;
-    if (fields == 0 || out->keeps_key) {
-        buf_clear(&out->meta);
-    }
-    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
-        out->keeps_key |= http_response_header(r, kept[i]) != NULL;
-    }
+    end_describing(&d);
+}
+
+void readings_single_describe_attrs(const void *attrs, size_t len,
+                                    uint64_t time_ms,
+                                    struct readings_single *out)
+{
+    struct describing d = begin_describing(out);
+
+    s3_attrs_each(attrs, len, take_header, &d);
+    end_describing(&d);
+    out->time_ms = time_ms;
+}
+
+/* Two readings may share a millisecond. A reseal changes the stored bytes. */
+uint64_t readings_single_mark(const struct readings_single *s,
+                              const struct buf *text)
+{
+    uint8_t sum[DIGEST_MAX];
+
+    digest_of(DIGEST_XXHASH128, text->data, text->len, sum);
+    return load_u64(sum) + s->time_ms;
 }
 
 bool readings_single_counts(const struct readings_single *s,
@@ -211,31 +258,32 @@ bool readings_single_counts(const struct readings_single *s,
 
     return !s->is_watched &&
            (o->kind == READINGS_MESSAGE ||
-            (s->time_ms != 0 && (before_rule || counts_at_any_time(o))));
+            (s->time_ms != 0 &&
+             (o->needs_no_rule || before_rule || counts_at_any_time(o))));
 }
 
 bool readings_single_is_doubtful(const struct readings_single *s,
                                  const struct readings_object *o)
 {
     return s->time_ms != 0 && !s->is_watched && !s->keeps_key &&
-           may_be_small(o);
+           readings_single_is_small(o->size);
 }
 
 /* A line's key lacks the device's prefix, which the store does not tell. It
  * usually ends in the device's name; otherwise the rule is taken to name one
- * folder. The caller frees the key. */
+ * folder, and without a rule the whole name counts. The caller frees it. */
 static char *key_of(const struct readings_object *o, const char *device)
 {
     struct readings_name n = {.stem_len = strlen(o->name)};
-    size_t from = 0;
+    size_t end = o->needs_no_rule ? n.stem_len : o->rule.stem_len, from = 0;
 
     (void)readings_name_parse_message(o->name, &n);
-    for (size_t at = 0, len; at < o->rule.stem_len; at += len + 1) {
+    for (size_t at = 0, len; at < end; at += len + 1) {
         len = strcspn(o->name + at, "/");
-        from = at;
+        from = o->needs_no_rule ? 0 : at;
         if (device != NULL && len == strlen(device) &&
             text_starts(o->name + at, device)) {
-            from += len + 1;
+            from = at + len + 1;
             break;
         }
     }
@@ -276,7 +324,8 @@ static bool is_padded_json(const struct buf *content, const char *text)
 }
 
 /* Returns false if the content is more likely a file than a reading. */
-static bool put_content(const struct buf *content, struct buf *out)
+static bool put_content(const struct buf *content, bool needs_json,
+                        struct buf *out)
 {
     char *text = mem_strndup(
         content->len > 0 ? (const char *)content->data : "", content->len);
@@ -296,7 +345,7 @@ static bool put_content(const struct buf *content, struct buf *out)
         json_write_quoted(out, text);
     }
     free(text);
-    return is_json || content->len <= GATHER_SMALL;
+    return is_json || (!needs_json && content->len <= GATHER_SMALL);
 }
 
 void readings_single_line(const struct readings_single *s,
@@ -305,13 +354,16 @@ void readings_single_line(const struct readings_single *s,
 {
     uint64_t time_ms = o->kind == READINGS_MESSAGE ? o->time_ms : s->time_ms;
     bool may_have_line = s->keeps_key || text->len > GATHER_SMALL;
+    bool needs_json =
+        o->needs_no_rule && !readings_name_suggests_readings(o->name);
     char time[TEXT_TIME_MAX];
     struct buf content = {0};
 
     if (may_have_line && time_ms + LINE_LAG_MS >= o->rule.first_ms) {
         return;
     }
-    if (put_content(text, &content) || o->kind == READINGS_MESSAGE) {
+    if (put_content(text, needs_json, &content) ||
+        o->kind == READINGS_MESSAGE) {
         char *key = key_of(o, device);
         buf_printf(out,
                    "{\"time\":\"%s\",\"key\":", text_iso8601(time_ms, time));

@@ -1,4 +1,5 @@
-/* readings_single.h: readings that arrived before their gather rule.
+/* readings_single.h: readings that arrived before their gather rule, or
+ * without one.
  *
  * Each is an object of its own, below the stem of the gathered objects. A large
  * reading from after the rule is one too, but has a line as well, and must not
@@ -42,6 +43,8 @@ void readings_stems_free(struct readings_stems *s);
 /* Returns false if an object with another name than a message's is too large to
  * be a reading. */
 bool readings_single_may_have(uint64_t stored_bytes);
+/* Returns false if the reading is so large that a rule would give it a line. */
+[[nodiscard]] bool readings_single_is_small(uint64_t stored_bytes);
 
 /* What the headers of a single object say. The caller frees @meta. */
 struct readings_single {
@@ -53,6 +56,13 @@ struct readings_single {
 
 void readings_single_describe(const struct http_response *r,
                               struct readings_single *out);
+/* Does the same by an object's @attrs (s3_attrs.h) and its device's time. */
+void readings_single_describe_attrs(const void *attrs, size_t len,
+                                    uint64_t time_ms,
+                                    struct readings_single *out);
+/* Returns what tells the object from others that its key has had. */
+[[nodiscard]] uint64_t readings_single_mark(const struct readings_single *s,
+                                            const struct buf *text);
 /* Returns false if the headers show that @o is no reading. */
 bool readings_single_counts(const struct readings_single *s,
                             const struct readings_object *o);

@@ -191,7 +191,7 @@ struct query {
     struct devices devices;
     bool reads_archive;
     bool is_unknown[DEVICES_MAX];
-    uint64_t era;
+    uint64_t erasures;
     struct readings_past past;
 };
 
@@ -228,10 +228,10 @@ static int take_query(const struct request *r, struct query *q, struct err *err)
 
 /* Until the board is loaded, it does not know all folders. The caller has the
  * lock. */
-static int validate_era(const struct readings_site *s, const struct query *q,
-                        struct err *err)
+static int validate_board(const struct readings_site *s, const struct query *q,
+                          struct err *err)
 {
-    if (!s->is_loaded || s->era != q->era) {
+    if (!s->is_loaded || s->erasures != q->erasures) {
         return err_set(err, ERR_BUSY,
                        "the latest values are being loaded: try again soon");
     }
@@ -265,15 +265,15 @@ static int read_device(struct readings_site *s, struct query *q, size_t index,
     return rc;
 }
 
-/* An erasure may have come meanwhile, so the era counts at both ends. */
+/* An erasure may have come meanwhile, so it looks at both ends. */
 static int read_devices(struct readings_site *s, struct query *q,
                         struct err *err)
 {
     int rc;
 
     pthread_mutex_lock(&s->lock);
-    q->era = s->era;
-    rc = validate_era(s, q, err);
+    q->erasures = s->erasures;
+    rc = validate_board(s, q, err);
     pthread_mutex_unlock(&s->lock);
     for (size_t i = 0; i < q->devices.count && rc == 0; i++) {
         rc = read_device(s, q, i, err);
@@ -282,7 +282,7 @@ static int read_devices(struct readings_site *s, struct query *q,
         return rc;
     }
     pthread_mutex_lock(&s->lock);
-    rc = validate_era(s, q, err);
+    rc = validate_board(s, q, err);
     pthread_mutex_unlock(&s->lock);
     return rc;
 }

@@ -18,8 +18,10 @@ struct readings_site {
     struct readings_history *history;
     pthread_mutex_t lock; /* guards what follows */
     struct readings_board board;
-    /* It changes whenever the board is emptied, and a page then forgets all. */
+    /* It changes whenever the board is replaced, and a page then forgets all.
+     */
     uint64_t era;
+    uint64_t erasures; /* how many of those changes were for an erasure */
     bool is_loaded;
     char *trouble; /* why the store cannot be followed, or nullptr */
 };

@@ -69,7 +69,7 @@ function deviceRow(d, state, now, tint) {
  */
 function emptyWords(state, fleet) {
   if (!fleet.loaded) return "Loading the latest values…";
-  if (fleet.total === 0) return "No readings have come yet. They appear here once a device has a gather rule and sends some.";
+  if (fleet.total === 0) return "No readings have come yet. They appear here once a device sends some.";
   return state.search ? "Nothing matches this search." : "No device is stale.";
 }
 

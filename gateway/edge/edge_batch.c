@@ -672,13 +672,18 @@ static void answer(struct batch *b)
     tell_reason(b);
 }
 
-/* Followers find the objects of a backlog by their listing. */
+/* Followers find the objects of a backlog by their listing. The last of those
+ * still replace their live pieces. */
 static void tell_followers(const struct batch *b,
                            const struct batch_object *objects)
 {
-    for (size_t i = 0; i < b->count && b->count < BACKLOG_COMMANDS_MIN; i++) {
+    size_t told =
+        b->count < BACKLOG_COMMANDS_MIN ? b->count : BACKLOG_COMMANDS_MIN;
+
+    for (size_t i = b->count - told; i < b->count; i++) {
         if (b->items[i].proposed && b->items[i].proposal.status == 0) {
-            edge_live_stored(b->r, &objects[i], b->items[i].bucket);
+            edge_live_stored(b->r, &objects[i], b->items[i].bucket,
+                             b->count >= BACKLOG_COMMANDS_MIN);
         }
     }
 }

@@ -7,9 +7,11 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "fleet/batch.h"
 #include "fleet/edge_policy.h"
+#include "fleet/reading_line.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_terms.h"
@@ -17,6 +19,8 @@
 #include "gateway/http/request.h"
 #include "gateway/live/live_hub.h"
 #include "meta/tables/devices/meta_device.h"
+#include "policy/metadata.h"
+#include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/identity/access.h"
 
@@ -30,8 +34,25 @@ static const char *metadata_of(const struct batch_object *o, const char *name)
     return nullptr;
 }
 
+static void put_attrs(const struct batch_object *o, const char *device,
+                      struct buf *out)
+{
+    bool is_gathered = metadata_of(o, EDGE_READINGS) != nullptr;
+
+    s3_attrs_begin(out);
+    s3_attrs_add(out, METADATA_HEADER METADATA_OWN "device", device);
+    for (size_t i = 0; i < o->pair_count; i++) {
+        if (!is_gathered || !edge_gather_owns(o->pairs[i].name)) {
+            char *name = mem_printf(METADATA_HEADER "%s", o->pairs[i].name);
+
+            s3_attrs_add(out, name, o->pairs[i].value);
+            free(name);
+        }
+    }
+}
+
 static void publish(struct request *r, const struct batch_object *o,
-                    const char *bucket, enum live_kind kind)
+                    const char *bucket, enum live_kind kind, bool with_bytes)
 {
     struct live_piece piece = {
         .age_ms = (clock_mono_us() - r->start_us) / 1000,
@@ -45,7 +66,7 @@ static void publish(struct request *r, const struct batch_object *o,
         .key = o->key,
         .device = r->user->name + strlen(ACCESS_DEVICE_PREFIX)};
     struct access_bucket *access = nullptr;
-    struct buf bytes = {};
+    struct buf attrs = {}, bytes = {};
 
     CHECK(r->user->device != 0);
     if (access_bucket(r->store, bucket, &access, nullptr) != 0) {
@@ -53,22 +74,38 @@ static void publish(struct request *r, const struct batch_object *o,
     }
     piece.site = access->site;
     access_bucket_free(access);
-    batch_content(o, &bytes);
+    put_attrs(o, piece.device, &attrs);
+    piece.attrs = attrs.data;
+    piece.attrs_len = attrs.len;
+    if (with_bytes) {
+        batch_content(o, &bytes);
+    }
     piece.bytes = bytes.data;
     piece.len = bytes.len;
     live_hub_publish(r->gateway->live, &piece);
+    buf_free(&attrs);
     buf_free(&bytes);
 }
 
-void edge_live_stored(struct request *r, const struct batch_object *o,
-                      const char *bucket)
+static bool may_have_readings(const struct batch_object *o)
 {
     if (o->content_type != nullptr &&
-        strcmp(o->content_type, LIVE_CONTENT_TYPE) == 0 &&
+        strcmp(o->content_type, LIVE_CONTENT_TYPE) == 0) {
+        return true;
+    }
+    return o->len > 0 && o->len <= GATHER_SMALL + GATHER_SEAL_BYTES &&
+           metadata_of(o, GATHER_WATCHED) == nullptr;
+}
+
+void edge_live_stored(struct request *r, const struct batch_object *o,
+                      const char *bucket, bool is_backlog)
+{
+    bool is_gathered = metadata_of(o, EDGE_READINGS) != nullptr;
+
+    if ((is_gathered || !is_backlog) && may_have_readings(o) &&
         live_hub_is_followed(r->gateway->live, bucket, o->key)) {
-        publish(r, o, bucket,
-                metadata_of(o, EDGE_READINGS) != nullptr ? LIVE_GATHERED
-                                                         : LIVE_LOGGED);
+        publish(r, o, bucket, is_gathered ? LIVE_GATHERED : LIVE_STORED,
+                !is_backlog);
     }
 }
 
@@ -81,7 +118,7 @@ static void take_piece(struct request *r, const struct batch_object *o,
     if ((o->flags & ~BATCH_SEALED) == 0 && s3_bucket_name_valid(bucket, &why) &&
         strlen(o->key) <= META_KEY_MAX && text_utf8(o->key, strlen(o->key)) &&
         edge_batch_may_put(r, o, bucket)) {
-        publish(r, o, bucket, LIVE_PIECE);
+        publish(r, o, bucket, LIVE_PIECE, true);
     }
 }
 

@@ -10,10 +10,10 @@
 struct batch_object;
 struct request;
 
-/* Passes on @o, which @r has just stored in @bucket, if it has readings or log
- * lines that somebody follows. */
+/* Passes on @o, which @r has just stored in @bucket, if it may have readings or
+ * log lines that somebody follows. Of a backlog, only its arrival is told. */
 void edge_live_stored(struct request *r, const struct batch_object *o,
-                      const char *bucket);
+                      const char *bucket, bool is_backlog);
 
 /* edge_batch.c: returns true if the device of @r may store @o in @bucket. */
 [[nodiscard]] bool edge_batch_may_put(struct request *r,

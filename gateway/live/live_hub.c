@@ -11,6 +11,7 @@
 #include "base/rng.h"
 #include "base/wire.h"
 #include "cluster/cluster.h"
+#include "fleet/readings_name.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_kept_erasures.h"
@@ -27,6 +28,8 @@ constexpr uint64_t SWEEP_MS = 10'000;
 constexpr uint64_t TICK_MS = 100; /* of the job, while anybody follows */
 constexpr uint64_t SEND_TIMEOUT_MS = 10'000;
 constexpr size_t MESSAGE_ENOUGH_BYTES = 256 << 10;
+/* If more come at once, all pieces are dropped. */
+constexpr size_t ERASURES_MAX = 256;
 /* For all other servers together. Their connections also carry Raft. */
 constexpr size_t SENDING_BYTES_MAX = 32 << 20;
 
@@ -46,6 +49,7 @@ struct live_hub {
     uint64_t id;
     struct metric *gauge;
     atomic_uint_least64_t revision;
+    atomic_uint_least64_t applied_erasure; /* to the pieces that it then had */
     atomic_size_t sending_bytes;
 
     pthread_mutex_t mutex; /* guards the next four */
@@ -265,6 +269,7 @@ void live_hub_publish(struct live_hub *h, struct live_piece *p)
     if (meta_newest_erasure_local(h->store->meta, &p->erasure, nullptr) != 0) {
         return;
     }
+    p->outlived = p->erasure;
     list_init(&woken);
     pthread_mutex_lock(&h->mutex);
     live_memory_add(h->memory, p, true, clock_mono_ms());
@@ -307,6 +312,40 @@ static void on_message(void *arg, struct net_request *r)
               nullptr, 0, nullptr, nullptr);
 }
 
+/* After a failure, the pieces have not outlived @newest, and nobody gets them.
+ */
+static void apply_erasures(struct live_hub *h, uint64_t newest)
+{
+    struct meta_erase *erasures = nullptr;
+    size_t count = 0;
+    uint64_t after;
+
+    pthread_mutex_lock(&h->mutex);
+    after = live_memory_outlived(h->memory);
+    pthread_mutex_unlock(&h->mutex);
+    if (after < newest &&
+        meta_later_erasures_local(h->store->meta, after, ERASURES_MAX,
+                                  &erasures, &count, nullptr) == 0) {
+        pthread_mutex_lock(&h->mutex);
+        live_memory_erase(h->memory, after, erasures, count);
+        pthread_mutex_unlock(&h->mutex);
+        meta_erase_free_all(erasures, count);
+    }
+    atomic_store(&h->applied_erasure, newest);
+}
+
+void live_hub_tell_deletion(struct live_hub *h, const char *bucket,
+                            const char *key)
+{
+    if (atomic_load(&h->revision) == 0 ||
+        !readings_name_suggests_readings(key)) {
+        return;
+    }
+    pthread_mutex_lock(&h->mutex);
+    live_memory_note_deletion(h->memory, bucket, key);
+    pthread_mutex_unlock(&h->mutex);
+}
+
 int live_hub_read(struct live_hub *h, struct live_query *q, struct buf *out,
                   struct err *err)
 {
@@ -314,6 +353,9 @@ int live_hub_read(struct live_hub *h, struct live_query *q, struct buf *out,
 
     if (rc != 0) {
         return rc;
+    }
+    if (q->erasure != atomic_load(&h->applied_erasure)) {
+        apply_erasures(h, q->erasure);
     }
     pthread_mutex_lock(&h->mutex);
     q->after = live_memory_read(h->memory, q, clock_mono_ms(), out);
@@ -382,6 +424,29 @@ static void catch_up_servers(struct live_hub *h)
     pthread_mutex_unlock(&h->mutex);
 }
 
+/* They are pieces of no device, so no more fit into the memory at once. */
+static void publish_deletions(struct live_hub *h)
+{
+    for (size_t n = 0; n < LIVE_DEVICE_PIECES_MAX; n++) {
+        struct live_piece p = {.kind = LIVE_DELETION, .device = ""};
+        const struct live_interest *i;
+
+        pthread_mutex_lock(&h->mutex);
+        i = live_memory_take_deletion(h->memory);
+        if (i != nullptr) {
+            p.bucket = mem_strdup(i->bucket);
+            p.key = mem_strdup(i->prefix);
+        }
+        pthread_mutex_unlock(&h->mutex);
+        if (p.key == nullptr) {
+            return;
+        }
+        live_hub_publish(h, &p);
+        free((char *)p.bucket);
+        free((char *)p.key);
+    }
+}
+
 /* A device whose row cannot be read loses its pieces too. */
 static void drop_revoked(struct live_hub *h)
 {
@@ -420,6 +485,7 @@ static void sweep(struct live_hub *h, uint64_t now_ms)
     h->swept_erasure = erasure;
     h->swept_access = access;
     h->swept_ms = now_ms;
+    apply_erasures(h, erasure);
     pthread_mutex_lock(&h->mutex);
     live_memory_sweep(h->memory, erasure, clock_mono_ms());
     pthread_mutex_unlock(&h->mutex);
@@ -439,6 +505,7 @@ static uint64_t live_round(void *state)
     }
     if (atomic_load(&h->store->ready) && atomic_load(&h->revision) > 0) {
         sweep(h, now_ms);
+        publish_deletions(h);
     }
     list_init(&woken);
     pthread_mutex_lock(&h->mutex);

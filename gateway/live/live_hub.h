@@ -36,18 +36,21 @@ void live_hub_free(struct live_hub *h);
                                         const char *prefix);
 /* Returns a number that changes when somebody follows something new. */
 [[nodiscard]] uint64_t live_hub_revision(struct live_hub *h);
-/* Passes on a device's piece, and sets its member erasure. */
+/* Passes on a device's piece, and sets its members about erasures. */
 void live_hub_publish(struct live_hub *h, struct live_piece *p);
 
 /* ---- for followers ---- */
 
+/* Lets the followers of @key know soon that it was deleted. It never blocks. */
+void live_hub_tell_deletion(struct live_hub *h, const char *bucket,
+                            const char *key);
 /* Returns what tells this process's sequence numbers from those of others. */
 [[nodiscard]] uint64_t live_hub_id(const struct live_hub *h);
 /* Begins or renews an interest. Returns ERR_BUSY if there are too many. */
 [[nodiscard]] int live_hub_follow(struct live_hub *h, const char *bucket,
                                   const char *prefix, bool *is_new,
                                   struct err *err);
-/* Appends the pieces that @q asks for and that no erasure has overtaken, and
+/* Appends the pieces that @q asks for and that no later erasure selects, and
  * moves q->after on. */
 [[nodiscard]] int live_hub_read(struct live_hub *h, struct live_query *q,
                                 struct buf *out, struct err *err);

@@ -8,9 +8,13 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/list.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "fleet/readings_name.h"
+#include "meta/meta.h"
+#include "meta/tables/erasures/meta_erase.h"
+#include "store/erase/erase_walk.h"
 
 /* A prime, because devices' numbers have equal low bits. */
 constexpr size_t SLOTS = 4093;
@@ -92,6 +96,29 @@ bool live_interest_covers(const struct live_interest *i,
     return strcmp(i->bucket, p->bucket) == 0 && text_starts(p->key, i->prefix);
 }
 
+void live_memory_note_deletion(struct live_memory *m, const char *bucket,
+                               const char *key)
+{
+    const struct live_piece p = {.bucket = bucket, .key = key};
+
+    for (size_t at = 0; at < m->interest_count; at++) {
+        struct live_interest *i = &m->interests[at];
+
+        i->has_deletion |= live_interest_covers(i, &p);
+    }
+}
+
+const struct live_interest *live_memory_take_deletion(struct live_memory *m)
+{
+    for (size_t at = 0; at < m->interest_count; at++) {
+        if (m->interests[at].has_deletion) {
+            m->interests[at].has_deletion = false;
+            return &m->interests[at];
+        }
+    }
+    return nullptr;
+}
+
 bool live_memory_is_followed(const struct live_memory *m, const char *bucket,
                              const char *prefix)
 {
@@ -139,18 +166,32 @@ static size_t folder_len(const char *key)
     return slash != nullptr ? (size_t)(slash - key) + 1 : 0;
 }
 
+static bool share_folder(const char *a, const char *b)
+{
+    size_t len = folder_len(a);
+
+    return folder_len(b) == len && memcmp(a, b, len) == 0;
+}
+
 /* Once its object is stored, a piece must not outlive that object's deletion.
  * Sealed names hide the tags, so the folder and the time must do. */
 static bool replaces(const struct live_piece *p, const struct live_piece *old)
 {
-    size_t len = folder_len(p->key);
-
+    if (p->kind == LIVE_DELETION) {
+        return strcmp(p->bucket, old->bucket) == 0 &&
+               strcmp(p->key, old->key) == 0;
+    }
     return p->kind == LIVE_GATHERED && old->kind == LIVE_PIECE &&
-           old->taken_ms <= p->taken_ms && folder_len(old->key) == len &&
-           memcmp(old->key, p->key, len) == 0;
+           old->taken_ms <= p->taken_ms && share_folder(p->key, old->key);
 }
 
-/* Makes room for @p among the pieces of its device. */
+static bool only_replaces(const struct live_piece *p)
+{
+    return p->kind == LIVE_GATHERED && p->len == 0;
+}
+
+/* Makes room for @p among the pieces of its device. Stored objects displace no
+ * waiting lines, which followers find nowhere else. */
 static void make_room(struct live_memory *m, const struct live_piece *p)
 {
     struct entry *oldest = nullptr;
@@ -164,12 +205,13 @@ static void make_room(struct live_memory *m, const struct live_piece *p)
         }
         if (replaces(p, &e->piece)) {
             drop(m, e);
-        } else if (count++ == 0) {
+        } else if ((e->piece.kind == LIVE_PIECE) == (p->kind == LIVE_PIECE) &&
+                   count++ == 0) {
             oldest = e;
         }
     }
     CHECK(count <= LIVE_DEVICE_PIECES_MAX);
-    if (count == LIVE_DEVICE_PIECES_MAX) {
+    if (count == LIVE_DEVICE_PIECES_MAX && !only_replaces(p)) {
         drop(m, oldest);
     }
 }
@@ -207,6 +249,9 @@ void live_memory_add(struct live_memory *m, const struct live_piece *p,
         }
     }
     make_room(m, p);
+    if (only_replaces(p)) {
+        return;
+    }
     e = entry_new(p);
     e->sequence = ++m->sequence;
     e->added_ms = e->wanted_ms = now_ms;
@@ -243,7 +288,7 @@ uint64_t live_memory_read(const struct live_memory *m,
         struct live_piece p = e->piece;
 
         p.age_ms = age_of(e, now_ms);
-        if (p.age_ms > q->age_max_ms || p.erasure < q->erasure ||
+        if (p.age_ms > q->age_max_ms || p.outlived < q->erasure ||
             (q->wants_own && !e->is_own) || !live_interest_covers(&asked, &p)) {
             continue;
         }
@@ -282,6 +327,51 @@ static void drop_interests(struct live_memory *m, uint64_t now_ms)
     m->interest_count = kept;
 }
 
+uint64_t live_memory_outlived(const struct live_memory *m)
+{
+    uint64_t least = UINT64_MAX;
+
+    LIST_EACH (node, &m->entries) {
+        least = smaller_u64(
+            least, LIST_OF(node, struct entry, in_order)->piece.outlived);
+    }
+    return least;
+}
+
+/* A piece's object gets another name, in the same folder. A bucket's policy
+ * erases only what the store has had for long. */
+static bool selects(const struct meta_erase *e, const struct live_piece *p)
+{
+    const struct meta_list_entry entry = {.name = (char *)p->key,
+                                          .attrs = (uint8_t *)p->attrs,
+                                          .attrs_len = p->attrs_len};
+
+    if (strcmp(e->bucket, p->bucket) != 0 || e->selector >= META_ERASE_POLICY) {
+        return false;
+    }
+    return erase_selects(e, &entry) ||
+           (e->selector <= META_ERASE_PREFIX && share_folder(e->key, p->key));
+}
+
+void live_memory_erase(struct live_memory *m, uint64_t after,
+                       const struct meta_erase *erasures, size_t count)
+{
+    LIST_EACH_SAFE (node, &m->entries) {
+        struct entry *e = LIST_OF(node, struct entry, in_order);
+
+        for (size_t i = 0; i < count && e->piece.outlived >= after; i++) {
+            if (erasures[i].id <= e->piece.outlived) {
+                continue;
+            }
+            if (selects(&erasures[i], &e->piece)) {
+                drop(m, e);
+                break;
+            }
+            e->piece.outlived = erasures[i].id;
+        }
+    }
+}
+
 void live_memory_sweep(struct live_memory *m, uint64_t erasure, uint64_t now_ms)
 {
     drop_interests(m, now_ms);
@@ -294,7 +384,7 @@ void live_memory_sweep(struct live_memory *m, uint64_t erasure, uint64_t now_ms)
         if (is_wanted(m, &e->piece, e->is_own)) {
             e->wanted_ms = now_ms;
         }
-        if (age_of(e, now_ms) > age_max_ms || e->piece.erasure < erasure ||
+        if (age_of(e, now_ms) > age_max_ms || e->piece.outlived < erasure ||
             now_ms > e->wanted_ms + UNWANTED_MS) {
             drop(m, e);
         }
@@ -317,7 +407,7 @@ uint64_t *live_memory_devices(const struct live_memory *m, size_t *count)
             while (at < *count && numbers[at] != number) {
                 at++;
             }
-            if (at == *count) {
+            if (at == *count && number != 0) {
                 numbers = array_grow(numbers, *count, sizeof *numbers);
                 numbers[(*count)++] = number;
             }

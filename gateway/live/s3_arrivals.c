@@ -7,13 +7,21 @@
 #include "base/check.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
+#include "base/number.h"
 #include "base/text.h"
+#include "crypto/seal/seal_name.h"
+#include "fleet/edge_policy.h"
 #include "fleet/live.h"
+#include "fleet/reading_line.h"
 #include "fleet/readings_name.h"
 #include "gateway/http/request.h"
+#include "gateway/live/arrival_newest.h"
 #include "gateway/live/arrival_place.h"
+#include "meta/tables/devices/meta_kept_erasures.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/meta_arrivals.h"
+#include "policy/metadata.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/store.h"
@@ -32,72 +40,152 @@ struct page {
     struct buf after;
     struct arrival_window window;
     size_t count;
-    /* The newest object of the present folder, which is not written yet. */
-    struct meta_arrival newest;
-    size_t newest_stem_len;
+    /* The present folder, and its objects that are not written yet. */
+    struct buf folder;
+    struct arrival_newest newest;
 };
 
-static void put_object(struct page *p, const struct meta_arrival *row)
+/* ---- rows ---- */
+
+/* What a row's name and metadata show. */
+struct facts {
+    uint64_t taken_ms; /* by its device; 0 if it is not a device's */
+    bool is_gathered, is_watched, has_lines;
+    bool begins_group;
+    /* Of a plain name that has a time. Those of its folder sort by that. */
+    bool is_timed;
+    size_t folder_len;
+};
+
+static bool take_attr(void *arg, const char *name, const char *value)
+{
+    struct facts *f = arg;
+
+    if (strcmp(name, METADATA_HEADER METADATA_OWN "device-time") == 0) {
+        (void)text_parse_rfc3339(value, &f->taken_ms);
+    }
+    f->is_gathered |= strcmp(name, METADATA_HEADER EDGE_READINGS) == 0;
+    f->is_watched |= strcmp(name, METADATA_HEADER GATHER_WATCHED) == 0;
+    f->has_lines |= strcmp(name, "content-type") == 0 &&
+                    strcmp(value, LIVE_CONTENT_TYPE) == 0;
+    f->begins_group |= strcmp(name, METADATA_HEADER EDGE_INDEX) == 0 ||
+                       (strcmp(name, METADATA_HEADER EDGE_FIRST_LINE) == 0 &&
+                        live_first_line(value, nullptr) == 0);
+    return true;
+}
+
+/* Returns false unless the page lists such a row. A delete marker is empty. A
+ * sealed name shows only its folder. */
+static bool examine(const struct page *p, const struct meta_arrival *row,
+                    struct facts *out)
+{
+    struct readings_name name;
+
+    if (row->size_bytes == 0 || row->modified_ms < p->since_ms ||
+        !arrival_window_has(&p->window, row->order, row->modified_ms)) {
+        return false;
+    }
+    s3_attrs_each(row->attrs, row->attrs_len, take_attr, out);
+    if (readings_name_parse(row->key, &name)) {
+        out->is_timed = true;
+        out->folder_len = name.stem_len;
+        return true;
+    }
+    out->is_timed = readings_name_parse_message(row->key, &name);
+    out->folder_len = (size_t)(name_last(row->key) - row->key);
+    return out->has_lines ||
+           (out->taken_ms != 0 && !out->is_watched &&
+            row->size_bytes <= GATHER_SMALL + GATHER_SEAL_BYTES);
+}
+
+/* A single reading under a key of its own says nothing of the other keys. */
+static bool is_part(const struct meta_arrival *row, const struct facts *f)
+{
+    if (f->is_gathered) {
+        return !f->begins_group;
+    }
+    return !f->is_timed && !seal_name_formed(row->key, strlen(row->key));
+}
+
+/* ---- pages ---- */
+
+static void put_object(struct page *p, const char *key, uint64_t size_bytes,
+                       uint64_t modified_ms)
 {
     json_write_object(&p->json, nullptr);
-    json_write_text(&p->json, "key", row->key);
-    json_write_u64(&p->json, "size", row->size_bytes);
-    json_write_u64(&p->json, "received_ms", row->modified_ms);
+    json_write_text(&p->json, "key", key);
+    json_write_u64(&p->json, "size", size_bytes);
+    json_write_u64(&p->json, "received_ms", modified_ms);
     json_write_end(&p->json);
     p->count++;
 }
 
 static void put_newest(struct page *p)
 {
-    if (p->newest.key != nullptr) {
-        put_object(p, &p->newest);
-        free((char *)p->newest.key);
-        p->newest.key = nullptr;
+    for (size_t i = 0; i < p->newest.count; i++) {
+        const struct arrival *a = &p->newest.items[i];
+
+        put_object(p, a->key, a->size_bytes, a->modified_ms);
     }
+    arrival_newest_clear(&p->newest);
 }
 
-static void note_newest(struct page *p, const struct meta_arrival *row,
-                        size_t stem_len)
+static bool is_in_folder(const struct page *p, const struct meta_arrival *row,
+                         const struct facts *f)
 {
-    if (p->newest.key != nullptr &&
-        (p->newest_stem_len != stem_len ||
-         memcmp(p->newest.key, row->key, stem_len) != 0)) {
-        put_newest(p);
-    }
-    if (p->newest.key == nullptr || row->order > p->newest.order) {
-        free((char *)p->newest.key);
-        p->newest = *row;
-        p->newest.key = mem_strdup(row->key);
-        p->newest_stem_len = stem_len;
-    }
+    return p->folder.len == f->folder_len &&
+           (f->folder_len == 0 ||
+            memcmp(p->folder.data, row->key, f->folder_len) == 0);
 }
 
-/* A sealed name shows only its folder, and sorts at random there. */
+/* A backlog may arrive in any order, so the device's time counts, unless that
+ * is ahead. */
+static bool note_newest(struct page *p, const struct meta_arrival *row,
+                        const struct facts *f)
+{
+    struct arrival a = {.key = (char *)row->key,
+                        .size_bytes = row->size_bytes,
+                        .modified_ms = row->modified_ms,
+                        .taken_ms = row->modified_ms,
+                        .order = row->order,
+                        .is_part = is_part(row, f)};
+
+    if (f->taken_ms != 0) {
+        a.taken_ms = smaller_u64(f->taken_ms, row->modified_ms);
+    }
+    return arrival_newest_add(&p->newest, a);
+}
+
+static bool look_back(void *arg, const struct meta_arrival *row)
+{
+    struct page *p = arg;
+    struct facts f = {};
+
+    return !examine(p, row, &f) || !is_in_folder(p, row, &f) ||
+           note_newest(p, row, &f);
+}
+
 static bool visit(void *arg, const struct meta_arrival *row, struct buf *leap)
 {
     struct page *p = arg;
-    struct readings_name name;
-    bool is_plain;
+    struct facts f = {};
 
-    if (row->modified_ms < p->since_ms ||
-        !arrival_window_has(&p->window, row->order, row->modified_ms)) {
-        return true;
-    }
-    is_plain = readings_name_parse(row->key, &name);
-    if (!is_plain && !s3_attrs_has(row->attrs, row->attrs_len, "content-type",
-                                   LIVE_CONTENT_TYPE)) {
+    if (!examine(p, row, &f)) {
         return true;
     }
     if (!p->wants_newest) {
-        put_object(p, row);
-    } else if (is_plain) {
-        note_newest(p, row, name.stem_len);
+        put_object(p, row->key, row->size_bytes, row->modified_ms);
+        return p->count < PAGE_OBJECTS_MAX;
+    }
+    if (!is_in_folder(p, row, &f)) {
+        put_newest(p);
+        buf_clear(&p->folder);
+        buf_append(&p->folder, row->key, f.folder_len);
+    }
+    (void)note_newest(p, row, &f);
+    if (f.is_timed) {
         /* A longer leap could pass over a folder with a name such as "2/". */
-        buf_printf(leap, "%.*s1232", (int)(name.stem_len + YEAR_LEN), row->key);
-    } else {
-        const char *slash = strrchr(row->key, '/');
-
-        note_newest(p, row, slash != nullptr ? (size_t)(slash - row->key) : 0);
+        buf_printf(leap, "%.*s1232", (int)(f.folder_len + YEAR_LEN), row->key);
     }
     return p->count < PAGE_OBJECTS_MAX;
 }
@@ -110,6 +198,7 @@ static int walk(struct request *r, struct page *p, struct err *err)
         .prefix = request_param_text(r, "prefix"),
         .rows_max = PAGE_ROWS_MAX,
         .visit = visit,
+        .look_back = look_back,
         .arg = p};
     unsigned partition = (unsigned)p->partition;
     int rc = 0;
@@ -180,6 +269,7 @@ static bool read_progress(struct request *r, struct page *p)
 static bool read_page(struct request *r, struct page *p)
 {
     const char *what = request_param_text(r, "arrivals");
+    uint64_t depth;
 
     p->wants_newest = strcmp(what, "newest") == 0;
     p->has_since = request_param(r, "since") != nullptr;
@@ -191,6 +281,10 @@ static bool read_page(struct request *r, struct page *p)
         return reply_refuse(r, S3_InvalidArgument,
                             "arrivals: must be all, newest or none");
     }
+    if (!request_param_u64(r, "depth", 1, 1, ARRIVAL_NEWEST_MAX, &depth)) {
+        return false;
+    }
+    p->newest.depth = (size_t)depth;
     return (!p->has_since || read_place(r, "since", &p->since)) &&
            request_param_u64(r, "since-ms", 0, 0, INT64_MAX, &p->since_ms) &&
            read_progress(r, p);
@@ -199,9 +293,13 @@ static bool read_page(struct request *r, struct page *p)
 static int write_page(struct request *r, struct page *p, struct err *err)
 {
     struct buf place = {};
-    uint64_t erasures = 0;
-    int rc = meta_erasures_mark(r->store->meta, r->bucket, &erasures, err);
+    uint64_t erasure = 0, erasures = 0;
+    /* The mark is read last, so that it covers the erasures up to that id. */
+    int rc = meta_newest_erasure_local(r->store->meta, &erasure, err);
 
+    if (rc == 0) {
+        rc = meta_erasures_mark(r->store->meta, r->bucket, &erasures, err);
+    }
     p->json = json_write_start(&r->reply_body);
     json_write_array(&p->json, "objects");
     if (rc == 0 && p->partition < p->until.partitions) {
@@ -215,6 +313,7 @@ static int write_page(struct request *r, struct page *p, struct err *err)
     json_write_text(&p->json, "place", (const char *)place.data);
     json_write_u64(&p->json, "time_ms", p->until.time_ms);
     json_write_u64(&p->json, "erasures", erasures);
+    json_write_u64(&p->json, "newest_erasure", erasure);
     if (p->partition < p->until.partitions) {
         buf_str(&p->after, "");
         json_write_u64(&p->json, "partition", p->partition);
@@ -235,6 +334,7 @@ void s3_arrivals(struct request *r)
         read_page(r, &p)) {
         (void)request_ok(r, write_page(r, &p, &err), &err);
     }
-    CHECK(r->status != 0 && p.newest.key == nullptr);
+    CHECK(r->status != 0 && p.newest.count == 0);
+    buf_free(&p.folder);
     buf_free(&p.after);
 }

@@ -68,7 +68,7 @@ static void give(struct request *r, struct poll *p, struct live_piece piece)
     struct buf text = {};
     struct seal_head head;
 
-    piece.site = piece.number = piece.erasure = 0;
+    piece.site = piece.number = piece.outlived = 0;
     if (!seal_is_envelope(piece.bytes, piece.len) ||
         seal_head_parse(piece.bytes, piece.len, &head, nullptr) != 0 ||
         !edge_open_names_cluster(r->store, head.header, head.header_len)) {
@@ -101,6 +101,11 @@ static bool collect(struct request *r, struct poll *p)
     }
     wire_init(&in, found.data, found.len);
     while (r->status == 0 && live_piece_read(&in, &piece)) {
+        if (piece.kind == LIVE_DELETION) {
+            piece.key = ""; /* It may be another follower's prefix. */
+            give(r, p, piece);
+            continue;
+        }
         if (piece.site != r->target->site) {
             continue; /* It was for an earlier bucket of this name. */
         }

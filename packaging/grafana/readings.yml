@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: "{{ $labels.member }} of {{ $labels.device }} is {{ $value }}, which is below its limit"
           description: The page of `godwit readings --serve` shows how the value came about.
-      # After a start or an erasure, the values come from the archive, and are older at first.
+      # A device that has just lost its link may show only the older values of the archive.
       - alert: GodwitReadingsSilent
         expr: >-
           time() - max without (key, member) (godwit_reading_timestamp_seconds)

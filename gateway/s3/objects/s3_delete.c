@@ -13,6 +13,7 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_etag.h"
 #include "gateway/access/s3_version.h"
+#include "gateway/gateway_internal.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/pace.h"
 #include "gateway/http/request.h"
@@ -42,6 +43,7 @@ static void deleted(struct request *r)
     } else if (status == 0) {
         reply(r, 204);
         s3_version_reply_deleted(r, r->proposal.version);
+        gateway_tell_deletion(r->gateway, r->bucket, r->key);
     }
     request_done(r);
 }
@@ -229,6 +231,9 @@ static int delete_keys(struct request *r, const struct xml_delete *d,
     }
     for (size_t i = 0; rc == 0 && i < count; i++) {
         take_code(&outcomes[at[i]], codes[i], markers[i]);
+        if (outcomes[at[i]].error == S3_OK) {
+            gateway_tell_deletion(r->gateway, r->bucket, d->keys[at[i]]);
+        }
     }
     for (size_t i = 0; rc == 0 && i < d->count; i++) {
         tell_audit(r, d->keys[i], &outcomes[i]);

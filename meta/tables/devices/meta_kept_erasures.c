@@ -69,6 +69,19 @@ static void selection_drop(void *row)
     meta_erase_free(row);
 }
 
+int meta_later_erasures_local(struct meta *m, uint64_t after, size_t max,
+                              struct meta_erase **out, size_t *count,
+                              struct err *err)
+{
+    struct query rows = meta_query_as(
+        m, READ_LOCAL, err,
+        SQL("SELECT id, created, selector, bucket, key, field, value"
+            " FROM erasure WHERE id > ?1 ORDER BY id LIMIT ?2",
+            U64(after), U64(max)));
+
+    return QUERY_ROWS(rows, selection_row, selection_drop, out, count);
+}
+
 int meta_device_erasures_local(struct meta *m,
                                const struct meta_erasures_query *q,
                                struct meta_erase **out, size_t *count,

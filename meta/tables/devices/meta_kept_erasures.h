@@ -15,6 +15,11 @@ struct buf;
 
 /* Gets the highest id that an erasure has, or 0. */
 int meta_newest_erasure_local(struct meta *m, uint64_t *id, struct err *err);
+/* Lists up to @max erasures above the id @after, in order, and as briefly as
+ * meta_device_erasures_local does. */
+[[nodiscard]] int meta_later_erasures_local(struct meta *m, uint64_t after,
+                                            size_t max, struct meta_erase **out,
+                                            size_t *count, struct err *err);
 
 struct meta_erasures_query {
     const char *device, *bucket, *prefix;

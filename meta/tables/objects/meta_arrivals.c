@@ -17,24 +17,31 @@ struct walk {
     bool is_stopped, has_ended;
 };
 
-/* Visits the row that @q is at. */
-static void visit(struct walk *w, const struct query *q, struct buf *leap)
+/* Returns the row that @q is at, with its key in @key. */
+static struct meta_arrival row_of(const struct query *q, struct buf *key)
 {
     struct meta_arrival row;
 
-    buf_clear(w->key);
-    column_append(q->row, 0, w->key);
-    row = (struct meta_arrival){.key = (const char *)w->key->data,
+    buf_clear(key);
+    column_append(q->row, 0, key);
+    row = (struct meta_arrival){.key = (const char *)key->data,
                                 .size_bytes = column_u64(q->row, 1),
                                 .modified_ms = column_u64(q->row, 2),
                                 .order = column_u64(q->row, 3),
                                 .attrs = sqlite3_column_blob(q->row, 4)};
     row.attrs_len = (size_t)sqlite3_column_bytes(q->row, 4);
+    return row;
+}
+
+static void visit(struct walk *w, const struct query *q)
+{
+    const struct meta_arrival row = row_of(q, w->key);
+
     if (!text_starts(row.key, w->asked->prefix)) {
         w->has_ended = true;
         return;
     }
-    w->is_stopped = !w->asked->visit(w->asked->arg, &row, leap) ||
+    w->is_stopped = !w->asked->visit(w->asked->arg, &row, &w->leap) ||
                     ++w->rows >= w->asked->rows_max;
 }
 
@@ -57,7 +64,7 @@ static int step(struct walk *w, struct err *err)
                      U64(w->bucket), BLOB_OF(from.key, from.len)));
     while (!w->is_stopped && !w->has_ended && w->leap.len == 0) {
         if (query_next(&q)) {
-            visit(w, &q, &w->leap);
+            visit(w, &q);
         } else {
             w->has_ended = true;
         }
@@ -68,7 +75,8 @@ static int step(struct walk *w, struct err *err)
 static int leap(struct walk *w, struct err *err)
 {
     struct list_position from;
-    struct buf ignored = {};
+    struct buf earlier = {};
+    bool wants_more = true;
     struct query q;
     int rc;
 
@@ -76,14 +84,19 @@ static int leap(struct walk *w, struct err *err)
     q = sql_open(w->db, err,
                  SQL("SELECT key, size, modified, seq, attrs FROM version"
                      " WHERE bucket = ?1 AND key > ?2 AND key < ?3"
-                     " ORDER BY key DESC LIMIT 1",
+                     " ORDER BY key DESC",
                      U64(w->bucket), BLOB_OF(from.key, from.len),
                      BLOB_OF(w->leap.data, w->leap.len)));
-    if (query_next(&q)) {
-        visit(w, &q, &ignored);
+    for (struct buf *key = w->key; wants_more && query_next(&q);
+         key = &earlier) {
+        const struct meta_arrival row = row_of(&q, key);
+
+        w->rows++;
+        wants_more = !text_starts(row.key, w->asked->prefix) ||
+                     w->asked->look_back(w->asked->arg, &row);
     }
     rc = query_close(&q);
-    buf_free(&ignored);
+    buf_free(&earlier);
     buf_clear(&w->leap);
     return rc;
 }
@@ -99,7 +112,7 @@ int meta_arrivals_walk(struct meta *one, const struct meta_arrivals *asked,
     if (rc != 0) {
         return rc;
     }
-    while (rc == 0 && !w.is_stopped && !w.has_ended) {
+    while (rc == 0 && !w.has_ended && (!w.is_stopped || w.leap.len > 0)) {
         rc = w.leap.len > 0 ? leap(&w, err) : step(&w, err);
     }
     meta_read_end(one, w.db);

@@ -29,9 +29,11 @@ struct meta_arrivals {
     const char *bucket, *prefix;
     size_t rows_max;
     /* Returns false to end the walk after this row. It may put a greater key
-     * into the empty @leap. Of the rows before that key, only the last is then
-     * visited. It must not use the catalogue. */
+     * into the empty @leap. The rows before that key then go to @look_back,
+     * from the last one, until that returns false. Neither may use the
+     * catalogue. */
     bool (*visit)(void *arg, const struct meta_arrival *row, struct buf *leap);
+    bool (*look_back)(void *arg, const struct meta_arrival *row);
     void *arg;
 };
 

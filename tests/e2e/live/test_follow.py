@@ -146,16 +146,8 @@ def test_the_latest_readings_include_those_that_wait_on_a_device(fleet):
     send(d, 11)
     d.flush()
     send(d, 12, 13)
-
-    def latest():
-        done = fleet.run("--latest")
-        assert done.returncode == 0, done.stderr
-        rows = [json.loads(line) for line in done.stdout.splitlines()]
-        assert all(row["age_seconds"] >= 0 for row in rows)
-        return {(row["device"], row["key"]): row["n"] for row in rows}
-
-    assert latest().keys() == {(away.name, "t/now"), (d.name, "t/rare"), (d.name, "t/now")}
-    eventually(lambda: latest() == {(away.name, "t/now"): 2, (d.name, "t/rare"): 10, (d.name, "t/now"): 13}, 60)
+    assert fleet.latest().keys() == {(away.name, "t/now"), (d.name, "t/rare"), (d.name, "t/now")}
+    eventually(lambda: fleet.latest() == {(away.name, "t/now"): 2, (d.name, "t/rare"): 10, (d.name, "t/now"): 13}, 60)
 
 
 def test_what_is_sealed_to_the_cluster_needs_no_key(tmp_path):
@@ -229,7 +221,7 @@ def test_an_erasure_and_a_revocation_clear_the_memory(fleet):
     d = fleet.device()
     follower = fleet.follow()
     await_followed(d)
-    for n, words in enumerate([["erase", "s3://sensors/other/", "--recursive"], ["edge", "revoke", d.name]]):
+    for n, words in enumerate([["erase", f"s3://sensors/{d.name}/", "--recursive"], ["edge", "revoke", d.name]]):
         send(d, n)
         follower.await_values(n)
         eventually(lambda: held_bytes(fleet) > 0, 60)

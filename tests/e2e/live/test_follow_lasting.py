@@ -4,11 +4,16 @@ Method: real agents that gather for a day, and the real nginx with the lines of 
 """
 import itertools
 import json
+import os
+import signal
 import subprocess
 import types
 from contextlib import ExitStack
 
+import pytest
+
 from rig.edge.following import Fleet, await_followed, fleet_of, send
+from rig.edge.serving import Served
 from rig.nginx import balancer, nginx
 from rig.ports import free_port
 from rig.s3.s3http import crc64nvme
@@ -91,3 +96,15 @@ def test_a_follower_that_met_unreadable_readings_goes_on_without_a_repeat(tmp_pa
         put(3, sealed(3))
         follower.await_values(3)
         assert follower.values() == [1, 3]
+
+
+@pytest.mark.slow
+def test_the_page_soon_knows_of_a_store_that_says_nothing(tmp_path):
+    with fleet_of(tmp_path) as fleet:
+        served = Served(fleet)
+        os.kill(fleet.store.pid, signal.SIGSTOP)
+        try:
+            eventually(lambda: "trouble" in served.json("/latest"), 120, what="a page that is not live")
+        finally:
+            os.kill(fleet.store.pid, signal.SIGCONT)
+        eventually(lambda: b"following 1\n" in served.ask("/metrics").data, 60)

@@ -25,7 +25,7 @@ CASES = [
     (history(), None), (history(80), None), (history(900, "rpm"), None),
     (history(81), "GodwitReadingAboveLimit"), (history(-41), "GodwitReadingBelowLimit"),
     (history(81, times=f"0x{MINUTES}"), "GodwitReadingsSilent"),
-    (history(times=f"0+60x{MINUTES - 10} 0x10"), None),  # An erasure has left only the archive's values.
+    (history(times=f"0+60x{MINUTES - 10} 0x10"), None),  # A restart has left only the archive's values.
     (history(times=f"0x{MINUTES}", following=0), "GodwitReadingsNotFollowed"),
     (history(up=0), "GodwitReadingsNotFollowed"), (history(left_out=3), "GodwitReadingsLeftOut"),
 ]

@@ -88,7 +88,7 @@ def test_senml_records_and_odd_names_reach_prometheus(fleet):
     assert checked.returncode == 0, checked.stdout + checked.stderr
 
 
-def test_what_is_erased_leaves_and_the_rest_comes_back(fleet):
+def test_what_is_erased_leaves_and_the_rest_stays(fleet):
     erased, other = fleet.device(), fleet.device()
     served = Served(fleet)
     await_followed(erased, other)
@@ -100,7 +100,6 @@ def test_what_is_erased_leaves_and_the_rest_comes_back(fleet):
     era = served.json("/latest")["era"]
     fleet.store.cli("erase", f"s3://sensors/{erased.name}/", "--recursive", "--ca", fleet.store.tls_ca)
     eventually(lambda: served.json("/latest")["era"] != era, 60)
-    other.flush()
     eventually(lambda: list(served.values().values()) == [2], 60)
     assert erased.name not in served.ask("/metrics").data.decode()
     assert eventually(lambda: served.ask("/query", device=erased.name, member="n").json().get("notices")) == [

@@ -83,7 +83,8 @@ class Fleet:
         to = [] if self.seal == "cluster" else ["--recipient", self.recipient]
         d = edge_agent.Device(folder, store or self.store, *flags, seal=self.seal, rights=[*to, *rights], name=name)
         self.stack.callback(d.kill)
-        give(d, policy)
+        if policy:
+            give(d, policy)
         return d
 
     def words(self, *flags):
@@ -97,6 +98,14 @@ class Fleet:
     def run(self, *flags, keys=None):
         return subprocess.run([GODWIT, *self.words(*flags)], stdin=subprocess.DEVNULL, capture_output=True,
                               text=True, env=self.env(keys=keys), timeout=120)
+
+    def latest(self, *flags):
+        """The number of each device and key."""
+        done = self.run("--latest", *flags)
+        assert done.returncode == 0, done.stderr
+        rows = [json.loads(line) for line in done.stdout.splitlines()]
+        assert all(row["age_seconds"] >= 0 for row in rows)
+        return {(row["device"], row["key"]): row.get("n", row.get("value")) for row in rows}
 
     def follow(self, *flags, name="follower", **more):
         follower = Follower(self, name, *flags, **more)

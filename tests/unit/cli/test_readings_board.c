@@ -25,7 +25,7 @@ constexpr uint64_t NOW = 1'600'000'000'000;
 struct sent {
     const char *device, *key, *member, *folder;
     uint64_t n; /* its value and its id, and the second of its arrival */
-    uint64_t ahead_ms;
+    uint64_t ahead_ms, stream;
 };
 
 static const char *or_else(const char *text, const char *otherwise)
@@ -45,7 +45,8 @@ static void add(struct readings_board *b, struct sent s)
                               .key = or_else(s.key, "k"),
                               .members = &member,
                               .count = 1,
-                              .id = value.text};
+                              .id = value.text,
+                              .stream = s.stream};
 
     readings_board_add(b, &r);
 }
@@ -199,6 +200,26 @@ static void few_prefixes_cover_all_folders_of_a_device(void **)
     readings_board_clear(&b);
 }
 
+static void only_what_surely_comes_from_a_stream_is_carried_over(void **)
+{
+    static const uint64_t streams[] = {7, 8, 7, 8, 8, 8}, waiting = 8;
+    struct readings_board former = {}, b = {};
+
+    for (uint64_t n = 0; n < 6; n++) {
+        add(&former, (struct sent){.n = n, .stream = streams[n]});
+    }
+    add(&former, (struct sent){.n = 3, .member = "other", .stream = 7});
+    add(&former, (struct sent){.n = 1, .key = "rare", .stream = waiting});
+    add(&b, (struct sent){.n = 5, .stream = waiting});
+    readings_board_carry(&b, &former, &waiting, 1);
+    assert_int_equal(b.series_count, 2);
+    assert_int_equal(first(&b)->tail.count, 3);
+    assert_true(first(&b)->tail.points[0].value == 3 && first(&b)->number == 5);
+    assert_string_equal(b.devices[0]->keys[1].name, "rare");
+    readings_board_clear(&former);
+    readings_board_clear(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +229,7 @@ int main(void)
         cmocka_unit_test(a_value_is_stale_after_three_usual_pauses),
         cmocka_unit_test(each_bound_holds_and_is_named),
         cmocka_unit_test(few_prefixes_cover_all_folders_of_a_device),
+        cmocka_unit_test(only_what_surely_comes_from_a_stream_is_carried_over),
     };
 
     return cmocka_run_group_tests_name("readings_board", tests, nullptr,

@@ -33,13 +33,27 @@ static void a_stream_stays_until_it_is_listed_and_no_piece_can_come(void **)
     readings_seen_add(&s, 1, (struct readings_range){3, 4}, true, NOW);
     readings_seen_add(&s, 2, (struct readings_range){0, 5}, false, NOW);
     readings_seen_add(&s, 2, READINGS_WHOLE, true, NOW);
-    readings_seen_prune(&s, NOW + LIVE_JOIN_MS);
+    readings_seen_prune(&s, NOW + LIVE_JOIN_MS, false);
     assert_true(has(&s, 2, 1000));
-    readings_seen_prune(&s, NOW + 300 * DAY);
+    readings_seen_prune(&s, NOW + 300 * DAY, false);
     assert_false(has(&s, 2, 0));
     assert_true(has(&s, 1, 4));
-    readings_seen_prune(&s, NOW + 401 * DAY);
+    readings_seen_prune(&s, NOW + 401 * DAY, false);
     assert_int_equal(s.count, 0);
+    readings_seen_free(&s);
+}
+
+static void an_object_that_a_complete_listing_lacks_is_forgotten(void **)
+{
+    struct readings_seen s = {};
+
+    readings_seen_add(&s, 1, (struct readings_range){0, 5}, false, NOW);
+    readings_seen_add(&s, 2, READINGS_WHOLE, false, NOW);
+    readings_seen_prune(&s, NOW + LIVE_JOIN_MS, true);
+    readings_seen_prune(&s, NOW + DAY, false);
+    assert_int_equal(s.count, 2);
+    readings_seen_prune(&s, NOW + DAY, true);
+    assert_true(has(&s, 1, 0) && !has(&s, 2, 0));
     readings_seen_free(&s);
 }
 
@@ -82,7 +96,7 @@ static void it_has_exactly_the_lines_that_were_added(void **)
             }
             if (step % 8 == 0) {
                 save_and_load(&s);
-                readings_seen_prune(&s, NOW);
+                readings_seen_prune(&s, NOW, false);
             }
             for (uint32_t i = 0; i < STREAMS * LINES; i++) {
                 assert_int_equal(has(&s, i / LINES, i % LINES),
@@ -98,6 +112,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(
             a_stream_stays_until_it_is_listed_and_no_piece_can_come),
+        cmocka_unit_test(an_object_that_a_complete_listing_lacks_is_forgotten),
         cmocka_unit_test(it_has_exactly_the_lines_that_were_added),
     };
 

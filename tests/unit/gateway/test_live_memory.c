@@ -16,8 +16,10 @@
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/wire.h"
+#include "gateway/live/arrival_newest.h"
 #include "gateway/live/arrival_place.h"
 #include "gateway/live/live_memory.h"
+#include "meta/tables/erasures/meta_erase.h"
 
 constexpr uint64_t UNTIL = 1'000'000'000;
 
@@ -163,7 +165,7 @@ static void objects_erasures_and_revocations_clear_pieces(void **)
     add(m, piece_of(2, "t/k", 3), true);
     object.kind = LIVE_GATHERED;
     add(m, object, true);
-    later.erasure = 1;
+    later.outlived = 1;
     add(m, later, true);
     assert_pieces(m, all, 0, "2 6 3 5 8 ");
     live_memory_sweep(m, 0, LIVE_JOIN_MS + 1);
@@ -176,6 +178,80 @@ static void objects_erasures_and_revocations_clear_pieces(void **)
     live_memory_sweep(m, 1, 0);
     assert_pieces(m, all, 0, "8 ");
     live_memory_free(m);
+}
+
+static void an_erasure_clears_only_the_pieces_that_it_may_select(void **)
+{
+    static const char *const keys[] = {"a/t/k", "c/t/k", "c/u/k", "d/t/k"};
+    const struct meta_erase erasures[] = {
+        {.id = 1, .bucket = "other", .selector = META_ERASE_PREFIX, .key = ""},
+        {.id = 2, .bucket = "b", .selector = META_ERASE_POLICY, .key = ""},
+        {.id = 3, .bucket = "b", .selector = META_ERASE_PREFIX, .key = "a"},
+        {.id = 4, .bucket = "b", .selector = META_ERASE_KEY, .key = "c/t/o"}};
+    struct live_memory *m = live_memory_new();
+    struct live_piece later = piece_of(1, keys[0], 9);
+
+    follow(m, LIVE_SELF, "");
+    for (uint32_t i = 0; i < 4; i++) {
+        add(m, piece_of(1, keys[i], i), true);
+    }
+    later.outlived = 3;
+    add(m, later, true);
+    live_memory_erase(m, 1, erasures + 1, 3);
+    assert_int_equal(live_memory_outlived(m), 0);
+    live_memory_erase(m, 0, erasures, 4);
+    assert_int_equal(live_memory_outlived(m), 4);
+    assert_pieces(m, (struct live_query){.prefix = "", .erasure = 4}, 0,
+                  "2 3 9 ");
+    live_memory_free(m);
+}
+
+static void stored_objects_displace_no_waiting_lines(void **)
+{
+    struct live_memory *m = live_memory_new();
+    struct live_piece stored = piece_of(1, "u/k", 2);
+
+    follow(m, LIVE_SELF, "");
+    add(m, piece_of(1, "t/k", 1), true);
+    stored.kind = LIVE_STORED;
+    for (size_t i = 0; i <= LIVE_DEVICE_PIECES_MAX; i++) {
+        add(m, stored, true);
+    }
+    assert_pieces(m, (struct live_query){.prefix = "t/"}, 0, "1 ");
+    stored.kind = LIVE_GATHERED;
+    stored.key = "t/whole";
+    stored.len = 0;
+    add(m, stored, true);
+    assert_pieces(m, all, 0, "2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 ");
+    live_memory_free(m);
+}
+
+static void the_newest_objects_come_with_their_parts_in_any_order(void **)
+{
+    constexpr uint64_t COUNT = 211; /* a prime */
+
+    for (uint64_t step = 1; step < COUNT; step++) {
+        struct arrival_newest few = {.depth = 2}, many = {.depth = 50};
+
+        for (uint64_t i = 0; i < COUNT; i++) {
+            uint64_t n = i * step % COUNT;
+            const struct arrival a = {.key = "k",
+                                      .taken_ms = n / 2,
+                                      .order = n,
+                                      .is_part = n % 4 != 0};
+
+            (void)arrival_newest_add(&few, a);
+            (void)arrival_newest_add(&many, a);
+        }
+        assert_int_equal(few.count, 7);
+        assert_int_equal(many.count, ARRIVAL_NEWEST_MAX);
+        for (size_t i = 0; i < many.count; i++) {
+            assert_int_equal(many.items[i].order, COUNT - 1 - i);
+        }
+        assert_int_equal(few.items[6].order, 204);
+        arrival_newest_clear(&few);
+        arrival_newest_clear(&many);
+    }
 }
 
 static void a_place_is_read_as_it_was_written(void **)
@@ -225,6 +301,9 @@ int main(void)
         cmocka_unit_test(a_piece_stays_until_its_quiet_device_asks_again),
         cmocka_unit_test(it_stays_within_its_bounds),
         cmocka_unit_test(objects_erasures_and_revocations_clear_pieces),
+        cmocka_unit_test(an_erasure_clears_only_the_pieces_that_it_may_select),
+        cmocka_unit_test(stored_objects_displace_no_waiting_lines),
+        cmocka_unit_test(the_newest_objects_come_with_their_parts_in_any_order),
         cmocka_unit_test(a_place_is_read_as_it_was_written),
         cmocka_unit_test(times_count_only_after_the_history_went_back),
     };
