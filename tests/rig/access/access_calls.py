@@ -677,7 +677,7 @@ def public(w, name):
 def of_device(w, name):
     method, path, _ = ROUTES[name]
     return Call(method, path, lambda c: Verdict(c.who.kind == "device"),
-                body="{}" * (method == "POST"))
+                body="{}" * (method == "POST"), query={"wait": "0"} if name == "EdgeFollowed" else {})
 
 
 @operation("EdgeEnroll")
