@@ -100,11 +100,12 @@ def test_a_follower_that_met_unreadable_readings_goes_on_without_a_repeat(tmp_pa
 
 @pytest.mark.slow
 def test_the_page_soon_knows_of_a_store_that_says_nothing(tmp_path):
+    """Other commands wait a minute for one attempt."""
     with fleet_of(tmp_path) as fleet:
         served = Served(fleet)
         os.kill(fleet.store.pid, signal.SIGSTOP)
         try:
-            eventually(lambda: "trouble" in served.json("/latest"), 120, what="a page that is not live")
+            eventually(lambda: "trouble" in served.json("/latest"), 60, what="a page that is not live")
         finally:
             os.kill(fleet.store.pid, signal.SIGCONT)
         eventually(lambda: b"following 1\n" in served.ask("/metrics").data, 60)

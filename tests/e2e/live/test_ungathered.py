@@ -65,3 +65,13 @@ def test_a_large_reading_under_a_rule_counts_only_as_its_line(tmp_path):
         follower.start()
         follower.await_values(2)
         assert follower.values() == [1, 2]
+
+
+def test_a_chart_passes_over_the_messages_of_other_periods(tmp_path):
+    """A listing has 1,000 names in a page, so it has to skip at the first page's end."""
+    with fleet_of(tmp_path, seal="cluster") as fleet:
+        d = fleet.device(policy={})
+        for n, day in enumerate(["20200101"] * 1001 + ["20200601", "20200602", "20200901"]):
+            d.give(f"temp/{day}T000000.000Z-{n:012x}", b"%d" % n)
+        d.flush()
+        assert Served(fleet).lines(d.name, "value", since="2020-05-01", until="2020-07-01") == {"temp": [1001, 1002]}
