@@ -39,6 +39,7 @@ function state(d, now) {
   if (r.rejected > 0) return ["warn", `rejected ${some(r.rejected, "object")}`];
   if (r.unredacted > 0) return ["warn", `${some(r.unredacted, "object")} not redacted`];
   if (Math.abs(r.skew_ms ?? 0) > 300000) return ["warn", "wrong clock"];
+  if (r.parcel === "trial") return ["good", "trying new sources"];
   if (r.update_version) return ["good", `updating to ${r.update_version}`];
   return ["good", "ok"];
 }

@@ -1,4 +1,4 @@
-// Parcels: the recipients and files that `godwit edge send` gives to a group of devices.
+// Parcels: the recipients, sources and files that `godwit edge send` gives to a group of devices.
 
 import { adminMaybe } from "./api.js";
 import { badge, card, facts, h, pageOf, table } from "./dom.js";
@@ -6,7 +6,7 @@ import { ago, size } from "./format.js";
 import { adminAll, ROWS, showMore } from "./pages.js";
 
 /** @type {Record<string, string>} */
-const LEVELS = { current: "good", downloading: "good", failed: "bad", unselected: "off" };
+const LEVELS = { current: "good", downloading: "good", trial: "good", failed: "bad", unselected: "off" };
 
 const ROUTE = "devices/groups/parcels";
 
@@ -56,5 +56,6 @@ export async function groupParcelCard(name, signal) {
   if (devices.length > 0) draw(ROWS);
   return card("Parcel", facts([...offerOf(parcel),
     ...parcel.recipients.map((/** @type {string} */ key) => ["Recipient", h("code", {}, key)]),
-    ...parcel.files.map((/** @type {any} */ f) => ["File", `${f.path} (${size(f.size)})`])]), body);
+    ...parcel.files.map((/** @type {any} */ f) => ["File", `${f.path} (${size(f.size)})`]),
+    parcel.sources && ["Sources", h("pre", {}, parcel.sources.trim() || "The devices' own")]]), body);
 }

@@ -6,7 +6,7 @@
  *
  * DATA: lock (while an agent runs), socket, spool/, and when it is enrolled,
  * identity/ (edge-agent/link/device_id.h), sync.json and with --cache cache/;
- * with --tail, tail/; with --update-key, update/ and parcel.
+ * with --tail, tail/; with --update-key, update/, parcel and sources.json.
  */
 #ifndef GODWIT_EDGE_AGENT_H
 #define GODWIT_EDGE_AGENT_H
@@ -18,6 +18,7 @@
 #include "base/settings/config.h"
 
 struct err;
+struct sent_sources;
 
 struct sources_config {
     struct config_list tail;    /* NAME=PATH */
@@ -80,6 +81,10 @@ struct agent_config {
         bool token_always;
         struct config_list watch_replace;
     } retired; /* still obeyed, but no longer offered */
+
+    /* sources_trial.h sets these for an agent with --update-key. */
+    struct sent_sources *sent;
+    bool are_sources_on_trial;
 };
 
 /* All settings that any release has had. */
@@ -87,7 +92,9 @@ extern const struct config_row agent_table[];
 /* Returns the part of that table that follows the retired settings. */
 [[nodiscard]] const struct config_row *agent_current_options(void);
 
-#define AGENT_ENROLLED SIGUSR1 /* first_start.h, sync/sync_handover.h */
+/* It makes the agent start anew (first_start.h, sources_trial.h,
+ * sync/sync_handover.h). */
+#define AGENT_ENROLLED SIGUSR1
 
 /* Blocks SIGTERM, SIGINT and AGENT_ENROLLED, and puts them into @out. */
 void agent_block_signals(sigset_t *out);

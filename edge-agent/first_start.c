@@ -13,6 +13,7 @@
 #include "base/rng.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/enroll.h"
+#include "edge-agent/sources_trial.h"
 #include "edge-agent/sync/sync_plan.h"
 
 static bool must_enroll(const struct agent_config *c)
@@ -100,7 +101,7 @@ int first_start_run(const struct agent_config *c, struct err *err)
     /* If another program sends that signal, the agent only starts anew. A
      * service manager would not restart one that ends without an error. */
     while (code == 0 && signo == AGENT_ENROLLED) {
-        code = agent_run(c, &signo, err);
+        code = sources_trial_run(c, &signo, err);
     }
     return code;
 }

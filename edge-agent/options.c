@@ -222,8 +222,8 @@ const struct config_row agent_table[] = {
      "they are signed by this key. Without a key, both are off."},
     {"update-trial", CONFIG_DURATION, AT(update_trial), "15m", 1000, 604800000,
      "TIME",
-     "Roll an update back unless the new agent delivers successfully within "
-     "this time."},
+     "Roll back an update, or the sources of a parcel, unless the agent then "
+     "delivers successfully within this time."},
     {"receive", CONFIG_STRING, AT(receive), NULL, 0, 0, "DIR",
      "Put the files of the newest parcel (godwit edge send) into DIR/current. "
      "Needs --update-key."},

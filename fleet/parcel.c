@@ -18,6 +18,27 @@ static int refuse(struct err *err, const char *why)
 
 /* ---- writing ---- */
 
+static void put_file(const struct parcel_file *f, struct buf *out)
+{
+    buf_printf(out, "file %s %llu %s\n", f->sha256, (unsigned long long)f->size,
+               f->path);
+}
+
+static void put_files(const struct parcel *p, struct buf *out)
+{
+    size_t i = 0;
+
+    while (i < p->file_count && strcmp(p->files[i].path, PARCEL_SOURCES) < 0) {
+        put_file(&p->files[i++], out);
+    }
+    if (p->sources.size > 0) {
+        put_file(&p->sources, out);
+    }
+    while (i < p->file_count) {
+        put_file(&p->files[i++], out);
+    }
+}
+
 void parcel_statement(const struct parcel *p, struct buf *out)
 {
     buf_printf(out, MAGIC " %llu %s\n", (unsigned long long)p->serial,
@@ -25,10 +46,7 @@ void parcel_statement(const struct parcel *p, struct buf *out)
     for (size_t i = 0; i < p->recipient_count; i++) {
         buf_printf(out, "recipient %s\n", p->recipients[i]);
     }
-    for (size_t i = 0; i < p->file_count; i++) {
-        buf_printf(out, "file %s %llu %s\n", p->files[i].sha256,
-                   (unsigned long long)p->files[i].size, p->files[i].path);
-    }
+    put_files(p, out);
 }
 
 void parcel_put_signature(const struct buf *signature, struct buf *out)
@@ -79,6 +97,15 @@ int parcel_check_path(const char *path, struct err *err)
     }
 }
 
+const char *parcel_digest(const void *p, size_t len,
+                          char out[PARCEL_DIGEST_TEXT])
+{
+    uint8_t sum[PRIM_SHA256];
+
+    prim_sha256(p, len, sum);
+    return text_hex(sum, sizeof sum, out);
+}
+
 bool parcel_is_digest(const char *text)
 {
     size_t len = strspn(text, "0123456789abcdef");
@@ -94,7 +121,9 @@ const struct parcel_file *parcel_find(const struct parcel *p,
             return &p->files[i];
         }
     }
-    return NULL;
+    return p->sources.size > 0 && strcmp(p->sources.sha256, sha256) == 0
+               ? &p->sources
+               : NULL;
 }
 
 /* ---- reading ---- */
@@ -212,11 +241,28 @@ static int take_lines(struct parcel *p, struct err *err)
                : refuse(err, "the parcel is incomplete");
 }
 
+static void set_sources_apart(struct parcel *p)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < p->file_count; i++) {
+        const struct parcel_file f = p->files[i];
+
+        if (strcmp(f.path, PARCEL_SOURCES) == 0 && f.size > 0 &&
+            f.size <= PARCEL_SOURCES_MAX) {
+            p->sources = f;
+            p->bytes -= f.size;
+        } else {
+            p->files[count++] = f;
+        }
+    }
+    p->file_count = count;
+}
+
 int parcel_parse(const void *text, size_t len, struct parcel *out,
                  struct err *err)
 {
     struct parcel p = {.len = len};
-    uint8_t sum[PRIM_SHA256];
 
     if (len == 0 || len > PARCEL_TEXT_MAX || memchr(text, 0, len) != NULL) {
         return err_set(err, ERR_BAD_INPUT,
@@ -229,8 +275,8 @@ int parcel_parse(const void *text, size_t len, struct parcel *out,
         parcel_free(&p);
         return ERR_BAD_INPUT;
     }
-    prim_sha256(text, len, sum);
-    text_hex(sum, sizeof sum, p.sha256);
+    set_sources_apart(&p);
+    parcel_digest(text, len, p.sha256);
     *out = p;
     return 0;
 }

@@ -11,6 +11,10 @@
  * are sorted by the bytes of their paths. The signature covers all earlier
  * lines, and is made like that of a release, with the same key (release.h).
  *
+ * A small file with the path PARCEL_SOURCES holds the settings of sources
+ * (parcel_sources.h), and is not among the files of a struct parcel. An agent
+ * that knows no sources thus still takes the recipients.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_FLEET_PARCEL_H
@@ -37,6 +41,8 @@ struct err;
 #define PARCEL_SERIAL_MAX (((uint64_t)1 << 53) - 1) /* exact in JavaScript */
 #define PARCEL_PIECE_MAX (512U << 10) /* bytes per download request */
 #define PARCEL_DIGEST_TEXT (2 * PRIM_SHA256 + 1) /* in hex, with its NUL */
+#define PARCEL_SOURCES ".godwit-sources"
+#define PARCEL_SOURCES_MAX 4096U /* bytes; a device holds two such texts */
 
 struct parcel_file {
     char sha256[PARCEL_DIGEST_TEXT];
@@ -51,6 +57,7 @@ struct parcel {
     size_t recipient_count;
     struct parcel_file *files;
     size_t file_count;
+    struct parcel_file sources; /* its size is 0 if there are none */
 
     /* Only parcel_parse sets the rest. The strings above point into @words. */
     uint64_t bytes; /* of all files */
@@ -81,9 +88,12 @@ int parcel_check_recipients(const struct parcel *p, struct err *err);
 int parcel_check_follows(const struct parcel *next, const struct parcel *held,
                          const char *place, struct err *err);
 
-/* Returns the first file with this digest, or NULL. */
+/* Returns the first file, or else the sources, with this digest; or NULL. */
 const struct parcel_file *parcel_find(const struct parcel *p,
                                       const char *sha256);
+/* Gives the digest of @len bytes as a parcel lists it, and returns @out. */
+const char *parcel_digest(const void *p, size_t len,
+                          char out[PARCEL_DIGEST_TEXT]);
 /* Returns true if @text is a SHA-256 in lower-case hex. */
 bool parcel_is_digest(const char *text);
 

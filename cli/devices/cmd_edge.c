@@ -95,6 +95,10 @@ static const struct config_row table[] = {
         "a new parcel, the default is 100. 0 withdraws the offer."),
     ROW("folder", STRING, folder, NULL, 0, 0, "DIR",
         "send: the folder whose files the devices get."),
+    ROW("sources", STRING, sources, NULL, 0, 0, "FILE",
+        "send: the devices' topics, followed logs and watched folders, written "
+        "like the agent's settings. Watched files stay unless FILE says "
+        "watch-leave = no."),
     ROW("store", STRING, store, NULL, 0, 0, "s3://BUCKET/PREFIX",
         "send: where to keep the parcel and its files. Default: where the "
         "previous parcel is."),
@@ -860,7 +864,7 @@ static const struct cli_verb verbs[] = {
      "Offer an uploaded release to a group, and show the progress. See "
      "docs/reference/UPDATES.md."},
     {"send --group NAME",
-     "Give a group's devices files or new keys, in a signed parcel. An omitted "
+     "Give a group's devices files, sources or new keys, in a signed parcel. An omitted "
      "part is kept from the previous parcel. Without --key, it shows which "
      "device has what; with only --share, it repeats the offer "
      "(docs/reference/PARCELS.md)."},

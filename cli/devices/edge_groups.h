@@ -29,7 +29,7 @@ struct edge_options {
     bool read, write_only, all;
     char *set, *merge, *group, *limit;
     char *key, *version, *output, *release, *share;
-    char *folder, *store;
+    char *folder, *sources, *store;
     char *since, *until, *id, *playlist, *proxy;
     bool urgent, uncertain, again, wait, cancel, objects;
 };

@@ -38,6 +38,7 @@ struct sending {
     bool trusted; /* @previous is signed by the key, and for this group */
     struct cli_target from, to; /* the prefixes of the previous and this one */
     struct parcel_files files;
+    struct buf sources; /* the text of --sources */
     struct parcel parcel;
 };
 
@@ -85,6 +86,20 @@ static int choose_store(struct sending *s, struct err *err)
                   : 0;
 }
 
+/* Returns the first option whose part comes from the previous parcel, or NULL.
+ */
+static const char *kept_option(const struct sending *s)
+{
+    if (s->o->recipient.count == 0 && s->previous.recipient_count > 0) {
+        return "--recipient";
+    }
+    if (s->o->folder == NULL && s->previous.file_count > 0) {
+        return "--folder";
+    }
+    return s->o->sources == NULL && s->previous.sources.size > 0 ? "--sources"
+                                                                 : NULL;
+}
+
 /* Checks that the previous parcel may supply what the options leave out. */
 static int check_kept(const struct sending *s, struct err *err)
 {
@@ -92,10 +107,7 @@ static int check_kept(const struct sending *s, struct err *err)
     const struct parcel *p = &s->previous;
     const struct json_node *root = s->group.root;
     bool lost = answer_at(root, "parcel?") != NULL && p->serial == 0;
-    const char *kept = o->recipient.count == 0 && p->recipient_count > 0
-                           ? "--recipient"
-                       : o->folder == NULL && p->file_count > 0 ? "--folder"
-                                                                : NULL;
+    const char *kept = kept_option(s);
 
     if (lost && o->recipient.count == 0 &&
         !answer_is(root, "seal", "cluster")) {
@@ -196,9 +208,16 @@ static int make_parcel(struct sending *s, struct err *err)
         draft.files = s->files.items;
         draft.file_count = s->files.count;
     }
-    if (draft.recipient_count + draft.file_count == 0) {
+    if (s->o->sources != NULL) {
+        rc = parcel_files_read_sources(s->o->sources, &s->sources,
+                                       &draft.sources, err);
+        if (rc != 0) {
+            return err_wrap(err, rc, "--sources");
+        }
+    }
+    if (draft.recipient_count + draft.file_count + draft.sources.size == 0) {
         return err_set(err, ERR_BAD_INPUT,
-                       "give --folder, --recipient or both");
+                       "give --folder, --sources or --recipient");
     }
     draft.serial = next_serial(s);
     draft.place = answer_text(s->group.root, "place");
@@ -221,7 +240,7 @@ static int upload(struct sending *s, struct err *err)
         .parallel = PARTS_AT_ONCE,
         .part_bytes = PART_BYTES,
         .multipart_min = 2 * PART_BYTES,
-        .progress = progress_new("parcel", p->bytes + p->len, false)};
+        .progress = progress_new("parcel", p->bytes + p->sources.size + p->len, false)};
     int rc = s3_client_head_bucket(s->client, s->to.bucket, err);
 
     if (rc == ERR_NO_BUCKET || rc == ERR_NOT_FOUND) {
@@ -229,8 +248,12 @@ static int upload(struct sending *s, struct err *err)
     } else {
         rc = parcel_files_store(&u, p, s->o->folder, &s->from, &s->to, err);
     }
+    u.content_type = "text/plain; charset=utf-8";
     if (rc == 0) {
-        u.content_type = "text/plain; charset=utf-8";
+        rc = parcel_files_store_sources(&u, p, &s->sources, &s->from, &s->to,
+                                        err);
+    }
+    if (rc == 0) {
         rc = upload_bytes(&u, p->text, p->len, s->to.bucket, key, err);
     }
     progress_free(u.progress);
@@ -266,6 +289,9 @@ static void print_signed(const struct sending *s)
         fprintf(stderr, "  %zu file%s, %s%s\n", p->file_count,
                 p->file_count == 1 ? "" : "s", text_size_human(p->bytes, size),
                 s->o->folder == NULL ? kept : "");
+    }
+    if (p->sources.size > 0) {
+        fprintf(stderr, "  sources%s\n", s->o->sources == NULL ? kept : "");
     }
     if (s->o->recipient.count > 0) {
         fputs(
@@ -307,6 +333,7 @@ static int send_parcel(struct s3_client *client, const struct edge_options *o,
         print_signed(&s);
     }
     buf_wipe(&s.key);
+    buf_free(&s.sources);
     answer_free(&s.group);
     parcel_free(&s.previous);
     parcel_free(&s.parcel);
@@ -323,6 +350,22 @@ static const struct column columns[] = {
     {"PARCEL", -10, "{serial:n|-}"}, {"FILES", -10, "{files_serial:n|-}"},
     {"SEEN", 0, "{seen_ms:time|-}"}, COLUMNS_END};
 
+static void print_sources(const char *text)
+{
+    char *lines = mem_strdup(text);
+
+    for (char *rest = lines; rest != NULL;) {
+        char *line = text_file_trim_line(strsep(&rest, "\n"));
+
+        if (*line != '\0' && *line != '#') {
+            printf("source     %s\n", text_has_control(line, strlen(line))
+                                          ? "(a line with control characters)"
+                                          : line);
+        }
+    }
+    free(lines);
+}
+
 static void print_parcel(const struct json_node *p)
 {
     answer_print(p,
@@ -337,6 +380,7 @@ static void print_parcel(const struct json_node *p)
     }
     answer_print_each(p, "recipients", "recipient  {}\n");
     answer_print_each(p, "files", "file       {path} ({size:size})\n");
+    print_sources(answer_text(p, "sources?"));
     putchar('\n');
     table_head(columns);
 }
@@ -403,7 +447,7 @@ static int check_options(const struct edge_options *o, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "--share: must be 0 to 100");
     }
     if (o->key == NULL &&
-        (o->folder != NULL || o->store != NULL || o->recipient.count > 0)) {
+        (o->folder != NULL || o->sources != NULL || o->store != NULL || o->recipient.count > 0)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--key is required: the file from godwit edge keygen, "
                        "which signs the parcel");

@@ -8,7 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/err.h"
+#include "base/files/text_file.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
@@ -16,6 +18,7 @@
 #include "cli/frame/progress.h"
 #include "cli/transfer/upload.h"
 #include "client/s3_client.h"
+#include "fleet/parcel_sources.h"
 
 #define IDENTITY_MARK "AGE-SECRET-KEY-1"
 
@@ -84,6 +87,9 @@ static int add_file(struct parcel_files *files, const char *name,
     if (!S_ISREG(st->st_mode)) {
         return err_set(err, ERR_BAD_INPUT,
                        "a parcel cannot hold links or special files");
+    }
+    if (strcmp(name, PARCEL_SOURCES) == 0) {
+        return err_set(err, ERR_BAD_INPUT, "this name is kept for --sources");
     }
     if (files->count == PARCEL_FILES_MAX ||
         (uint64_t)st->st_size > PARCEL_BYTES_MAX - files->bytes) {
@@ -173,6 +179,28 @@ void parcel_files_free(struct parcel_files *files)
     files->count = 0;
 }
 
+int parcel_files_read_sources(const char *path, struct buf *text,
+                              struct parcel_file *out, struct err *err)
+{
+    [[gnu::cleanup(parcel_sources_free)]] struct parcel_sources parsed = {};
+    int rc = text_file_read(path, PARCEL_SOURCES_MAX, text, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (text->len == 0) {
+        buf_str(text, "\n");
+    }
+    if (strstr((const char *)text->data, IDENTITY_MARK) != nullptr) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "the file holds a private key, which no server may see");
+    }
+    *out = (struct parcel_file){.size = text->len, .path = PARCEL_SOURCES};
+    parcel_digest(text->data, text->len, out->sha256);
+    return parcel_sources_read((const char *)text->data, text->len, &parsed,
+                               err);
+}
+
 /* ---- uploading ---- */
 
 /* An object under the wrong digest would never be uploaded again, so the file
@@ -201,6 +229,8 @@ static int store_one(const struct upload_options *o,
                      struct err *err)
 {
     char *key = mem_printf("%s%s", to->key, f->sha256);
+    const char *option =
+        strcmp(f->path, PARCEL_SOURCES) == 0 ? "--sources" : "--folder";
     struct s3_info info;
     int rc = s3_client_head_object(o->client, to->bucket, key, &info, NULL);
     bool stored = rc == 0 && info.size == f->size;
@@ -214,20 +244,39 @@ static int store_one(const struct upload_options *o,
         rc = upload_one(o, folder, f, to->bucket, key, err);
     } else if (strcmp(from->bucket, to->bucket) == 0 &&
                strcmp(from->key, to->key) == 0) {
-        rc = err_set(err, ERR_NOT_FOUND,
-                     "its object is missing or cannot be read; give --folder");
+        rc =
+            err_set(err, ERR_NOT_FOUND,
+                    "its object is missing or cannot be read; give %s", option);
     } else {
         char *old = mem_printf("%s%s", from->key, f->sha256);
         rc = s3_client_copy_object(
             o->client, from->bucket, old, NULL,
             &(struct s3_put){.bucket = to->bucket, .key = key}, err);
         if (rc != 0) {
-            err_wrap(err, rc, "it cannot be kept; give --folder");
+            err_wrap(err, rc, "it cannot be kept; give %s", option);
         }
         free(old);
     }
     free(key);
     return rc == 0 ? 0 : err_wrap(err, rc, "%.120s", f->path);
+}
+
+int parcel_files_store_sources(const struct upload_options *o,
+                               const struct parcel *p, const struct buf *text,
+                               const struct cli_target *from,
+                               const struct cli_target *to, struct err *err)
+{
+    if (p->sources.size == 0) {
+        return 0;
+    }
+    if (text->len == 0) {
+        return store_one(o, &p->sources, nullptr, from, to, err);
+    }
+    char *key = mem_printf("%s%s", to->key, p->sources.sha256);
+    int rc = upload_bytes(o, text->data, text->len, to->bucket, key, err);
+
+    free(key);
+    return rc;
 }
 
 int parcel_files_store(const struct upload_options *o, const struct parcel *p,

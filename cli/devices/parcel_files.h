@@ -11,6 +11,7 @@
 
 #include "fleet/parcel.h"
 
+struct buf;
 struct cli_target;
 struct err;
 struct upload_options;
@@ -28,6 +29,19 @@ struct parcel_files {
 int parcel_files_read(const char *folder, const char *key,
                       struct parcel_files *out, struct err *err);
 void parcel_files_free(struct parcel_files *files);
+
+/* Reads and validates the settings of sources in the file @path. Their @text is
+ * what @out describes. */
+[[nodiscard]] int parcel_files_read_sources(const char *path, struct buf *text,
+                                            struct parcel_file *out,
+                                            struct err *err);
+/* Stores the sources of @p. Unless @text has them, they come from @from. */
+[[nodiscard]] int parcel_files_store_sources(const struct upload_options *o,
+                                             const struct parcel *p,
+                                             const struct buf *text,
+                                             const struct cli_target *from,
+                                             const struct cli_target *to,
+                                             struct err *err);
 
 /* Stores each file of @p that the prefix @to lacks. They come from @folder, or
  * if that is NULL, from the prefix @from. */

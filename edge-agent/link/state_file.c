@@ -122,8 +122,8 @@ static void repair(const char *path)
 void state_files_repair(const char *data)
 {
     static const char *const names[] = {
-        "erasures", "losses.json", "mqtt-session",     "parcel",
-        "requests", "sync.json",   "update/state.json"};
+        "erasures", "losses.json",  "mqtt-session", "parcel",
+        "requests", "sources.json", "sync.json",    "update/state.json"};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         char *path = mem_printf("%s/%s", data, names[i]);

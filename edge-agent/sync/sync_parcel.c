@@ -1,5 +1,6 @@
 #include "edge-agent/sync/sync_parcel.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,8 +15,10 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/sync/sync_update.h"
 #include "edge-agent/update/parcel_folder.h"
 #include "edge-agent/update/parcel_state.h"
+#include "edge-agent/update/sent_sources.h"
 
 #define SPARE_BYTES (1U << 20) /* for folders, and the agent's small files */
 #define STEP_PAUSE_MS 1        /* in which the loop serves others */
@@ -33,7 +36,9 @@ struct sync_parcel {
     struct device_id_settings enrolled;
 
     struct offer offer;
-    bool fetching; /* the offered parcel, into: */
+    struct sent_sources *sent;
+    const char *fetching; /* the digest of the offer or of its sources; NULL */
+    uint64_t text_size;   /* of that, which goes into: */
     struct buf text;
     struct parcel_folder folder;
     struct loop_timer step;
@@ -44,18 +49,38 @@ struct sync_parcel {
 
 /* ---- the state ---- */
 
+static bool are_held_sources(const struct sync_parcel *p, const char *text)
+{
+    char digest[PARCEL_DIGEST_TEXT];
+
+    return strcmp(parcel_digest(text, strlen(text), digest),
+                  p->held->sources.sha256) == 0;
+}
+
+/* A parcel without sources leaves them as they are. */
+static bool has_sources(const struct sync_parcel *p)
+{
+    return p->held->sources.size == 0 ||
+           (p->sent->phase != UPDATE_TRIAL && !p->sent->is_given_up &&
+            are_held_sources(p, p->sent->current));
+}
+
 static bool is_complete(const struct sync_parcel *p)
 {
-    return p->held->file_count == 0 ||
-           (p->folder.path != NULL && parcel_folder_has(&p->folder, p->held));
+    return has_sources(p) &&
+           (p->held->file_count == 0 ||
+            (p->folder.path != NULL && parcel_folder_has(&p->folder, p->held)));
 }
 
 static const char *state_name(const struct sync_parcel *p)
 {
-    bool moving = p->folder.need == PARCEL_NEEDS_STEP ||
+    bool moving = p->fetching != NULL || p->folder.need == PARCEL_NEEDS_STEP ||
                   (p->folder.need == PARCEL_NEEDS_BYTES && !p->stalled &&
                    sync_download_allowed(p->sync) > 0);
 
+    if (*p->error == '\0' && p->sent->phase == UPDATE_TRIAL) {
+        return "trial";
+    }
     return *p->error != '\0'      ? "failed"
            : p->held->serial == 0 ? "none"
            : is_complete(p)       ? "current"
@@ -75,6 +100,9 @@ void sync_parcel_put(const struct sync *s, struct json_writer *w)
         json_write_u64(w, "parcel_serial", p->held->serial);
         json_write_text(w, "parcel_sha256", p->held->sha256);
     }
+    if (p->held->sources.size > 0) {
+        json_write_bool(w, "parcel_sources", true);
+    }
     if (p->folder.path != NULL) {
         json_write_u64(w, "parcel_files", parcel_folder_serial(&p->folder));
     }
@@ -89,10 +117,16 @@ void sync_parcel_put(const struct sync *s, struct json_writer *w)
 
 static void stop(struct sync_parcel *p, bool discard)
 {
-    p->fetching = false;
+    p->fetching = NULL;
     buf_free(&p->text);
     parcel_folder_end(&p->folder, discard);
     loop_timer_clear(&p->step);
+}
+
+static void set_error(struct sync_parcel *p, const char *why)
+{
+    snprintf(p->error, sizeof p->error, "%.255s", why);
+    name_make_printable(p->error); /* a report must be UTF-8 */
 }
 
 static void fail(struct sync_parcel *p, int code, const struct err *why)
@@ -101,8 +135,7 @@ static void fail(struct sync_parcel *p, int code, const struct err *why)
         log_line(LOG_ERROR, "a parcel failed", "err", why->text, NULL);
         p->sync->reports.sent = false; /* so that the operator sees it */
     }
-    snprintf(p->error, sizeof p->error, "%.255s", why->text);
-    name_make_printable(p->error); /* a report must be UTF-8 */
+    set_error(p, why->text);
     p->may_retry = false;
     stop(p, code == ERR_FULL && p->folder.path != NULL);
 }
@@ -204,6 +237,60 @@ static void take_bytes(struct sync_parcel *p, const struct uplink_answer *a)
     proceed(p, code, &err);
 }
 
+/* ---- the sources ---- */
+
+/* The files follow when the agent has started anew with the sources. */
+static void begin_content(struct sync_parcel *p)
+{
+    if (has_sources(p)) {
+        begin_files(p);
+    } else if (p->sent->phase != UPDATE_TRIAL &&
+               !sync_update_is_on_trial(p->sync)) {
+        p->fetching = p->held->sources.sha256;
+        p->text_size = p->held->sources.size;
+    }
+}
+
+static int try_sources(struct sync_parcel *p, struct err *err)
+{
+    buf_char(&p->text, '\0');
+    const char *text = (const char *)p->text.data;
+
+    if (!are_held_sources(p, text)) {
+        return err_set(err, ERR_MISMATCH,
+                       "the sources do not match their signed digest");
+    }
+    if (sync_update_is_on_trial(p->sync)) {
+        return 0; /* A report after that trial brings it here again. */
+    }
+    int code = sent_sources_try(p->sent, text, p->offer.id, err);
+
+    if (code == 0) {
+        raise(AGENT_ENROLLED);
+    }
+    return code;
+}
+
+static void take_sources(struct sync_parcel *p)
+{
+    struct err err = {};
+    int code = try_sources(p, &err);
+
+    stop(p, false);
+    proceed(p, code, &err);
+}
+
+/* Sources that have failed are not tried again for the same offer. */
+static void recall_failure(struct sync_parcel *p)
+{
+    if (p->sent->phase == UPDATE_FAILED && !has_sources(p) &&
+        are_held_sources(p, p->sent->next)) {
+        p->offer = (struct offer){.id = p->sent->offer, .size = p->held->len};
+        memcpy(p->offer.sha256, p->held->sha256, sizeof p->offer.sha256);
+        set_error(p, p->sent->error);
+    }
+}
+
 /* ---- the parcel ---- */
 
 static void take_parcel(struct sync_parcel *p)
@@ -234,7 +321,7 @@ static void take_parcel(struct sync_parcel *p)
     log_line(LOG_INFO, "accepted a parcel", "serial", DECIMAL(next.serial),
              NULL);
     s->reports.sent = false;
-    begin_files(p);
+    begin_content(p);
 }
 
 /* ---- requests ---- */
@@ -250,12 +337,12 @@ static void on_piece(void *arg, int code, const struct uplink_answer *a,
     p->stalled = code == ERR_UNAVAILABLE;
     if (code == ERR_NOT_FOUND) {
         fail(p, code, &err);
-    } else if (code == 0 && !p->fetching) {
+    } else if (code == 0 && p->fetching == NULL) {
         take_bytes(p, a);
     } else if (code == 0) {
         buf_append(&p->text, a->body, a->body_len);
-        if (p->text.len == p->offer.size) {
-            take_parcel(p);
+        if (p->text.len == p->text_size) {
+            (p->fetching == p->offer.sha256 ? take_parcel : take_sources)(p);
         }
     }
     if (p->stalled) {
@@ -267,7 +354,7 @@ static void on_piece(void *arg, int code, const struct uplink_answer *a,
 static bool wants_piece(const struct sync_parcel *p)
 {
     return p != NULL && !p->stalled &&
-           (p->fetching || p->folder.need == PARCEL_NEEDS_BYTES);
+           (p->fetching != NULL || p->folder.need == PARCEL_NEEDS_BYTES);
 }
 
 bool sync_parcel_start(struct flight *f, bool busy)
@@ -280,17 +367,19 @@ bool sync_parcel_start(struct flight *f, bool busy)
     if (!wants_piece(p)) {
         return false;
     }
-    piece.urgent = p->fetching; /* new keys must not wait for a cheap link */
-    piece.sha256 = p->fetching ? p->offer.sha256 : p->folder.file->sha256;
-    piece.offset = p->fetching ? p->text.len : p->folder.have;
-    piece.size = p->fetching ? p->offer.size : p->folder.file->size;
+    piece.urgent =
+        p->fetching != NULL; /* keys must not wait for a cheap link */
+    piece.sha256 = piece.urgent ? p->fetching : p->folder.file->sha256;
+    piece.offset = piece.urgent ? p->text.len : p->folder.have;
+    piece.size = piece.urgent ? p->text_size : p->folder.file->size;
     return sync_download_start(f, busy, &piece);
 }
 
 uint64_t sync_parcel_due(const struct sync *s)
 {
-    return wants_piece(s->parcel) ? sync_download_due(s, s->parcel->fetching)
-                                  : UINT64_MAX;
+    return wants_piece(s->parcel)
+               ? sync_download_due(s, s->parcel->fetching != NULL)
+               : UINT64_MAX;
 }
 
 /* ---- offers ---- */
@@ -335,11 +424,12 @@ void sync_parcel_reported(struct sync *s, const struct http_head *head)
         stop(p, false);
         clear_error(p);
         p->offer = o;
-        p->fetching = o.size > 0 && !held;
+        p->fetching = o.size > 0 && !held ? p->offer.sha256 : NULL;
+        p->text_size = o.size;
     }
-    if (held && p->folder.need == PARCEL_NEEDS_NOTHING &&
+    if (held && p->fetching == NULL && p->folder.need == PARCEL_NEEDS_NOTHING &&
         (changed || (*p->error != '\0' ? p->may_retry : !is_complete(p)))) {
-        begin_files(p);
+        begin_content(p);
     }
 }
 
@@ -357,6 +447,8 @@ struct sync_parcel *sync_parcel_new(struct sync *s,
     p->folder.path = o->config->receive;
     (void)device_id_settings_read(&s->id.settings, &p->enrolled, NULL);
     loop_timer_init(&p->step, on_step);
+    p->sent = o->config->sent;
+    recall_failure(p);
     return p;
 }
 

@@ -2,12 +2,13 @@
  *
  * The answer to each report names the offer. The device fetches the parcel,
  * judges and saves it (edge-agent/update/parcel_state.h), and seals to its
- * recipients from then on. While the offer stands, it then fetches the files
- * that it lacks (sync_download.h, edge-agent/update/parcel_folder.h).
+ * recipients from then on. While the offer stands, it then fetches and tries
+ * the sources (edge-agent/sources_trial.h), and after those the files that it
+ * lacks (sync_download.h, edge-agent/update/parcel_folder.h).
  *
  * An offer that failed is tried again when the operator repeats it, or after a
- * restart. If the folder was not ready or lacked space, it is also tried after
- * each report, which costs no traffic.
+ * restart unless its sources have failed. If the folder was not ready or lacked
+ * space, it is also tried after each report, which costs no traffic.
  *
  * Without s->parcel, parcels are off and these functions do nothing.
  * Threads: the agent's loop.

@@ -15,6 +15,7 @@
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/update/sent_sources.h"
 #include "edge-agent/update/update_state.h"
 #include "fleet/keep_orders.h"
 
@@ -23,7 +24,8 @@ struct sync_update {
     struct update_state state;
     const char *version;
 
-    bool on_trial, reported;
+    const struct sent_sources *sources;
+    bool on_trial, reported; /* of this update, or of new sources */
     uint64_t started_ms, delivered_before;
 
     bool offered;   /* the cluster has confirmed its offer of state.next */
@@ -41,8 +43,10 @@ struct sync_update *sync_update_new(struct sync *s,
     u->o = (struct update_options){c->data, &c->update_key, c->update_trial};
     u->version = launched != NULL ? launched : GODWIT_VERSION;
     update_state_load(c->data, &u->state);
-    u->on_trial = launched != NULL && u->state.phase == UPDATE_TRIAL &&
-                  strcmp(launched, u->state.next.version) == 0;
+    u->sources = c->sent;
+    u->on_trial = c->are_sources_on_trial ||
+                  (launched != NULL && u->state.phase == UPDATE_TRIAL &&
+                   strcmp(launched, u->state.next.version) == 0);
     spool_status(s->spool, &st);
     u->delivered_before = st.counters.delivered_objects;
     u->started_ms = clock_mono_ms();
@@ -125,6 +129,18 @@ static bool has_deliverable(const struct sync *s)
     return e != NULL;
 }
 
+static void keep_sources(const struct sync_update *u)
+{
+    struct err err;
+
+    if (sent_sources_pass(u->sources, &err) != 0) {
+        log_line(LOG_ERROR, "could not save the sources", "err", err.text,
+                 nullptr);
+        return;
+    }
+    raise(AGENT_ENROLLED);
+}
+
 void sync_update_prove(struct sync *s)
 {
     struct sync_update *u = s->update;
@@ -148,6 +164,10 @@ void sync_update_prove(struct sync *s)
         return;
     }
     u->on_trial = false;
+    if (u->sources->phase == UPDATE_TRIAL) {
+        keep_sources(u);
+        return;
+    }
     kept = (struct update_state){.current = u->state.next,
                                  .offer = u->state.offer};
     if (update_state_save(u->o.data, &kept, &err) != 0) {
@@ -182,8 +202,9 @@ static void finish(struct sync *s)
     struct sync_update *u = s->update;
     struct err err = {{0}};
 
-    /* If the update fails, an agent may take over that reads no notes. */
-    if (spool_needs_notes(s->spool)) {
+    /* If the update fails, an agent may take over that reads no notes. And one
+     * trial must not be blamed for the faults of another. */
+    if (spool_needs_notes(s->spool) || u->sources->phase == UPDATE_TRIAL) {
         u->offered = false; /* The next report brings it here again. */
     } else if (update_program_check(u->o.data, &u->state.next, &err) != 0) {
         discard(u);

@@ -36,7 +36,7 @@ bool sync_update_is_on_trial(const struct sync *s);
 void sync_update_put(const struct sync *s, struct json_writer *w);
 /* Call it with the answer to each report that the cluster has accepted. */
 void sync_update_reported(struct sync *s, const struct http_head *head);
-/* Keeps the running update if it has now passed its trial. */
+/* Keeps the running update, or the new sources, once their trial is passed. */
 void sync_update_prove(struct sync *s);
 /* Requests the next piece if one is due. @busy: objects may be waiting. */
 bool sync_update_start(struct flight *f, bool busy);

@@ -1,37 +1,32 @@
 #include "edge-agent/update/launcher.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/files/folder_lock.h"
 #include "base/files/fs.h"
+#include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "edge-agent/update/supervisor.h"
 #include "edge-agent/update/update_state.h"
 
-#define GRACE_MS 10000  /* from SIGTERM to SIGKILL when a trial is over */
-#define CANNOT_EXEC 126 /* the exit status, as in a shell */
-#define PAUSE_MS 500    /* before a kept update is started again */
-#define NEVER UINT64_MAX
+#define PAUSE_MS 500 /* before a kept update is started again */
 
 struct launcher {
     const struct update_options *o;
     struct update_state state;
-    sigset_t signals, old_mask;
+    struct supervisor supervisor;
     struct folder_lock lock;
     uint64_t started_ms;
     unsigned crashes; /* of the kept update, in a row and soon after a start */
     bool on_kept;     /* the running agent is the kept update */
     bool on_trial;    /* the running agent was started on trial */
     bool no_trial;    /* one has just failed, which the disk may not show */
-    bool timed_out;   /* the launcher ended the trial */
-    bool stopping;    /* it was told to stop */
 };
 
 /* ---- which program ---- */
@@ -50,14 +45,10 @@ static bool begin_trial(struct launcher *l)
     struct err err = {{0}};
     int code = check(l, &s->next, &err);
 
-    if (code == 0 && s->starts >= LAUNCHER_STARTS_MAX) {
-        code = err_set(&err, ERR_LIMIT,
-                       "rolled back: the update was started %d times and "
-                       "delivered nothing",
-                       LAUNCHER_STARTS_MAX);
+    if (code == 0) {
+        code = supervisor_count_start(&l->supervisor, &s->starts, &err);
     }
     if (code == 0) {
-        s->starts++;
         code = update_state_save(l->o->data, s, &err);
     }
     if (code != 0) {
@@ -82,7 +73,7 @@ static const struct release *choose(struct launcher *l)
         return &l->state.next;
     }
     if (!release_is_newer(current->version, GODWIT_VERSION) ||
-        l->state.given_up || l->crashes >= LAUNCHER_STARTS_MAX) {
+        l->state.given_up || l->crashes >= SUPERVISOR_STARTS_MAX) {
         return NULL;
     }
     if (check(l, current, &err) != 0) {
@@ -100,17 +91,11 @@ static const struct release *choose(struct launcher *l)
 
 /* Returns only if @r is NULL. */
 static void become_agent(struct launcher *l, const struct release *r,
-                         char *const *argv, pid_t parent)
+                         char *const *argv)
 {
     char *path;
 
-    /* Some service managers kill only the process that they started. */
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent) {
-        _exit(1);
-    }
     folder_lock_close(&l->lock);
-    sigprocmask(SIG_SETMASK, &l->old_mask, NULL);
     if (r == NULL) {
         return;
     }
@@ -126,7 +111,7 @@ static void become_agent(struct launcher *l, const struct release *r,
     free(path);
     unsetenv(UPDATE_VARIABLE);
     if (l->on_trial) {
-        _exit(CANNOT_EXEC);
+        _exit(SUPERVISOR_CANNOT_EXEC);
     }
 }
 
@@ -134,79 +119,19 @@ static void become_agent(struct launcher *l, const struct release *r,
 
 /* An agent that has passed its trial may already have fetched the next update,
  * which has no starts yet. */
-static bool is_unproven(struct launcher *l)
+static bool is_unproven(struct supervisor *s)
 {
+    struct launcher *l = LIST_OF(s, struct launcher, supervisor);
+
     update_state_load(l->o->data, &l->state);
     return l->on_trial && l->state.phase == UPDATE_TRIAL && l->state.starts > 0;
-}
-
-/* Waits until a signal comes, or until @due_ms. */
-static void take_signal(struct launcher *l, pid_t child, uint64_t due_ms)
-{
-    uint64_t now = clock_mono_ms(), ms = due_ms > now ? due_ms - now : 0;
-    struct timespec wait = {0};
-    int got;
-
-    if (due_ms != NEVER) {
-        wait.tv_sec = (time_t)(ms / 1000);
-        wait.tv_nsec = (long)(ms % 1000) * 1000000;
-    }
-    got = sigtimedwait(&l->signals, NULL, due_ms != NEVER ? &wait : NULL);
-    if (got == SIGTERM || got == SIGINT) {
-        l->stopping = true;
-        if (child > 0) {
-            kill(child, SIGTERM);
-        }
-    }
-}
-
-/* Returns the child's wait status. */
-static int supervise(struct launcher *l, pid_t child)
-{
-    uint64_t due = l->on_trial ? clock_mono_ms() + l->o->trial_ms : NEVER;
-    int status = 0;
-
-    l->timed_out = false;
-    /* As a container's first process, it also inherits orphans. */
-    for (pid_t ended; (ended = waitpid(-1, &status, WNOHANG)) != child;) {
-        if (ended > 0) {
-            continue;
-        }
-        if (clock_mono_ms() < due) {
-            take_signal(l, child, due);
-        } else if (l->timed_out) {
-            kill(child, SIGKILL);
-            due = NEVER;
-        } else if (is_unproven(l)) {
-            kill(child, SIGTERM);
-            l->timed_out = true;
-            due = clock_mono_ms() + GRACE_MS;
-        } else {
-            due = NEVER;
-        }
-    }
-    take_signal(l, 0, 0); /* both may have been told to stop at once */
-    return status;
 }
 
 static void roll_back(struct launcher *l, int status)
 {
     struct err why;
 
-    if (l->timed_out) {
-        err_set(&why, 0,
-                "rolled back: the update delivered nothing in %llu seconds",
-                (unsigned long long)(l->o->trial_ms / 1000));
-    } else if (WIFSIGNALED(status)) {
-        err_set(&why, 0, "rolled back: the update was ended by signal %d",
-                WTERMSIG(status));
-    } else if (WEXITSTATUS(status) == CANNOT_EXEC) {
-        err_set(&why, 0,
-                "rolled back: the device could not execute the update");
-    } else {
-        err_set(&why, 0, "rolled back: the update exited with status %d",
-                WEXITSTATUS(status));
-    }
+    supervisor_explain(&l->supervisor, status, &why);
     update_state_fail(l->o->data, &l->state, why.text);
 }
 
@@ -251,7 +176,7 @@ static bool has_failed_soon(const struct launcher *l)
 static void note_crash(struct launcher *l)
 {
     l->crashes = has_failed_soon(l) ? l->crashes + 1 : 1;
-    if (l->crashes == LAUNCHER_STARTS_MAX) {
+    if (l->crashes == SUPERVISOR_STARTS_MAX) {
         give_up(l);
         return; /* without a pause, so that both meet the same conditions */
     }
@@ -261,17 +186,18 @@ static void note_crash(struct launcher *l)
 /* Exits unless an agent is to be started again. */
 static void after_agent(struct launcher *l, int status)
 {
+    struct supervisor *s = &l->supervisor;
     bool killed = WIFSIGNALED(status);
 
-    l->no_trial = is_unproven(l);
-    if (l->no_trial && (l->timed_out || !l->stopping)) {
+    l->no_trial = is_unproven(s);
+    if (l->no_trial && (s->timed_out || !s->stopping)) {
         roll_back(l, status);
     }
-    if (l->stopping) {
+    if (s->stopping) {
         /* An agent that is still starting does not handle the signal. */
         status = killed ? 0 : status;
         killed = false;
-    } else if (l->no_trial || l->timed_out ||
+    } else if (l->no_trial || s->timed_out ||
                (status == 0 && l->state.phase == UPDATE_TRIAL &&
                 l->state.starts == 0)) {
         return;
@@ -279,7 +205,7 @@ static void after_agent(struct launcher *l, int status)
         note_crash(l);
         return;
     }
-    if (status != 0 && l->crashes == LAUNCHER_STARTS_MAX &&
+    if (status != 0 && l->crashes == SUPERVISOR_STARTS_MAX &&
         has_failed_soon(l)) {
         take_back(l);
     }
@@ -323,8 +249,10 @@ static int take_lock(struct launcher *l, struct err *err)
 int launcher_run(const struct update_options *o, char *const *argv,
                  struct err *err)
 {
-    struct launcher l = {.o = o};
-    pid_t self = getpid();
+    struct launcher l = {.o = o,
+                         .supervisor = {.subject = "the update",
+                                        .trial_ms = o->trial_ms,
+                                        .is_unproven = is_unproven}};
     int code = check_options(o, err);
 
     if (code != 0 || getenv(UPDATE_VARIABLE) != NULL) {
@@ -334,25 +262,17 @@ int launcher_run(const struct update_options *o, char *const *argv,
     if (code != 0) {
         return code;
     }
-    signal(SIGHUP, SIG_IGN);
-    signal(SIGPIPE, SIG_IGN);
-    signal(SIGCHLD, SIG_DFL);
-    sigemptyset(&l.signals);
-    sigaddset(&l.signals, SIGTERM);
-    sigaddset(&l.signals, SIGINT);
-    sigaddset(&l.signals, SIGCHLD);
-    sigaddset(&l.signals, SIGUSR1); /* it means something only to the agent */
-    sigprocmask(SIG_BLOCK, &l.signals, &l.old_mask);
+    supervisor_begin(&l.supervisor);
     for (;;) {
         const struct release *r = choose(&l);
-        pid_t child = fork();
+        pid_t child = supervisor_fork(&l.supervisor);
         if (child < 0) {
             return err_errno(err, "fork");
         }
         if (child == 0) {
-            become_agent(&l, r, argv, self);
+            become_agent(&l, r, argv);
             return 0;
         }
-        after_agent(&l, supervise(&l, child));
+        after_agent(&l, supervisor_wait(&l.supervisor, child, l.on_trial));
     }
 }

@@ -7,12 +7,10 @@
  * the installed agent. It skips an update that is damaged, is not signed by a
  * present key, or is not newer than the installed program.
  *
- * A trial fails if the agent exits, has not proven itself when the time is up,
- * or was started LAUNCHER_STARTS_MAX times. Each start is counted on the disk
- * first, because the new program might bring the whole device down. During its
- * trial a program must write nothing that the previous one cannot read.
+ * supervisor.h says when a trial fails. During its trial a program must write
+ * nothing that the previous one cannot read.
  *
- * The launcher restarts a kept update that fails. After LAUNCHER_STARTS_MAX
+ * The launcher restarts a kept update that fails. After SUPERVISOR_STARTS_MAX
  * failures in a row, each within the time of a trial, it runs the installed
  * agent, which can fetch a repair. Only a new trial runs that update again. But
  * if the installed agent fails as soon, the device or its settings are at
@@ -25,8 +23,6 @@
 
 struct err;
 struct update_options;
-
-#define LAUNCHER_STARTS_MAX 5
 
 /* Returns 0 in a process that is to go on as the agent. The launcher itself
  * returns only with an error; otherwise it exits with the agent's status.

@@ -28,6 +28,16 @@ const char *update_phase_name(enum update_phase phase)
     return phases[phase];
 }
 
+enum update_phase update_phase_named(const char *name)
+{
+    enum update_phase phase = UPDATE_FAILED;
+
+    while (phase > UPDATE_NONE && strcmp(name, phases[phase]) != 0) {
+        phase--;
+    }
+    return phase;
+}
+
 /* ---- programs ---- */
 
 static const char *program_name(const struct release *r, char out[NAME_SIZE])
@@ -129,10 +139,8 @@ void update_state_load(const char *data, struct update_state *out)
     *out = (struct update_state){.phase = UPDATE_NONE};
     (void)release_parse(json_text_or(root, "current", ""), &out->current, NULL);
     (void)release_parse(json_text_or(root, "next", ""), &out->next, NULL);
-    for (int i = 0; i <= UPDATE_FAILED && out->next.size > 0; i++) {
-        if (json_is_text(root, "phase", phases[i])) {
-            out->phase = (enum update_phase)i;
-        }
+    if (out->next.size > 0) {
+        out->phase = update_phase_named(json_text_or(root, "phase", ""));
     }
     out->given_up = json_is_true(root, "given_up");
     out->offer = json_u64_or(root, "offer", 0);

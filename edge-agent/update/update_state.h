@@ -67,6 +67,8 @@ struct update_state {
 };
 
 const char *update_phase_name(enum update_phase phase);
+/* An unknown name gives UPDATE_NONE. */
+enum update_phase update_phase_named(const char *name);
 
 /* A missing or unreadable file gives the state of a device without updates. */
 void update_state_load(const char *data, struct update_state *out);

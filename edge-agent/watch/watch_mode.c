@@ -243,8 +243,12 @@ int watch_modes_settle(const struct agent_config *c, const char *const *dirs,
     if (code != 0) {
         buf_clear(&r->entries);
     }
+    /* After a failed trial, a folder must have the mode that it had before. */
+    const bool is_passing = c->are_sources_on_trial && c->watch_leave_is_stated;
+
+    r->has_changed = is_passing && r->is_first; /* see was_emptied_before */
     for (size_t i = 0; i < count; i++) {
-        out[i] = settle(r, dirs[i]);
+        out[i] = is_passing ? stated_mode(c) : settle(r, dirs[i]);
     }
     code = save(r, &why);
     if (code != 0 && r->must_be_saved) {

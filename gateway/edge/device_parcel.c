@@ -24,6 +24,7 @@ static struct parcel_offer read_offer(const struct json_node *n)
                                  .share = json_u64_or(n, "share", 0),
                                  .size = json_u64_or(n, "size", 0),
                                  .era = json_u64_or(n, "era", 0),
+ .has_sources = json_is_true(n, "sources"),
                                  .sha256 = json_text_or(n, "sha256", ""),
                                  .bucket = json_text_or(n, "bucket", ""),
                                  .prefix = json_text_or(n, "prefix", "")};
@@ -78,6 +79,9 @@ static void begin_offer(const struct parcel_offer *o, const char *name,
     json_write_text(w, "sha256", o->sha256);
     json_write_text(w, "bucket", o->bucket);
     json_write_text(w, "prefix", o->prefix);
+    if (o->has_sources) {
+        json_write_bool(w, "sources", true);
+    }
 }
 
 /* Returns the last parcel that went to all devices, or NULL. */
@@ -201,8 +205,10 @@ int device_parcel_check_files(struct store *store, const struct parcel_offer *o,
 {
     int rc = 0;
 
-    for (size_t i = 0; i < p->file_count && rc == 0; i++) {
-        const struct parcel_file *f = &p->files[i];
+    for (size_t i = 0; i < p->file_count + (p->sources.size > 0) && rc == 0;
+         i++) {
+        const struct parcel_file *f =
+            i < p->file_count ? &p->files[i] : &p->sources;
         struct meta_object object = {.attrs = NULL};
         rc = find_object(store, o, f->sha256, f->size, f->size, &object, err);
         meta_object_free(&object);

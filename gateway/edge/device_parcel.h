@@ -5,7 +5,7 @@
  * their SHA-256. The offers are a member of the group's defaults:
  *
  *     "parcels":[{"id":N,"serial":N,"share":PERCENT,"size":N,"era":N,
- *                 "sha256":...,"bucket":...,"prefix":...}]
+ *                 "sha256":...,"bucket":...,"prefix":...,"sources":true}]
  *
  * The first is the newest parcel. While its share is below 100, the other
  * devices are offered a second: the last parcel that was offered to all.
@@ -40,6 +40,7 @@ struct parcel_offer {
     uint64_t size; /* of the parcel's text */
     const char *sha256, *bucket, *prefix;
     uint64_t era; /* of the catalogue, when the parcel was first offered */
+    bool has_sources;
 };
 
 struct parcel_offers {

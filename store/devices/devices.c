@@ -398,7 +398,7 @@ static const struct alarm_kind key_lost_alarm = {
     "find the lost root key, add it as a second line to DATA/master.key."};
 static const struct alarm_kind parcel_failed_alarm = {
     "device-parcel-failed",
-    "A device has refused a parcel, or cannot store its files.",
+    "A device has refused a parcel, has rolled back its sources, or cannot store its files.",
     "Run godwit edge send --group NAME for the reasons. Remove the cause, and "
     "repeat the offer with --share."};
 static const struct alarm_kind changing_hands_alarm ALARM_IS_ADVICE = {

@@ -1,8 +1,8 @@
 """Goal: after a power cut at any step, a device's folder is one whole parcel, and the new
-one still arrives. A download leaves the spool its disk space.
+one still arrives, as do its sources. A download leaves the spool its disk space.
 
 Method: tests/rig/storage/power_cut.c kills the agent at each write, sync, rename and removal in
-turn, and what was not synced of each file is taken back. The second test needs root, to
+turn, and what was not synced of each file is taken back. The last test needs root, to
 mount a small file system.
 
 usage: tests/run.py tests/faults/parcel_cuts.py
@@ -67,6 +67,48 @@ def test_a_cut_at_each_step(tmp_path):
         device.kill()
         gateway.stop()
     assert step > 15
+
+
+def test_a_cut_at_each_step_of_new_sources(tmp_path):
+    owner, library = Owner(tmp_path), power_cut.build_library(tmp_path)
+    gateway, top = edge_gateway.Gateway(tmp_path), tmp_path / "device"
+    top.mkdir()
+    (tmp_path / "log").write_text("a line\n")
+    files = {".godwit-sources": f"tail = app={tmp_path}/log\nlines-wait = 10ms\n".encode()}
+    post = Post(gateway)
+    device = FakeDevice(top, gateway, "--update-key", owner.public, "--update-trial", "6s")
+
+    def outcome():
+        status = status_of(device)
+        return status.get("parcel") in ("current", "failed") and status
+
+    try:
+        kill(device)
+        util.run("cp", "-a", str(top), str(tmp_path / "saved"))
+        post.offer(signed(owner, 1, files), files)
+        for step in itertools.count(1):
+            shutil.rmtree(top)
+            util.run("cp", "-a", str(tmp_path / "saved"), str(top))
+            gateway.delivered.clear()  # The restored spool uses its numbers again.
+            gateway.floors.clear()
+            cut = power_cut.PowerCut(library, str(tmp_path / "cut"), f"{top}/data/sources.json")
+            cut.arm(step)
+            device.process = subprocess.Popen(device.arguments(), env={**os.environ, **cut.env},
+                                              stderr=subprocess.DEVNULL)
+            wait(lambda: device.process.poll() is not None or outcome())
+            kill(device)
+            cut.lose_unsynced(top, lambda: True)
+            device.start(wait=False)
+            status = wait(outcome)
+            kill(device)
+            # The cut ends only one process. If that is the agent on trial, its parent rolls back.
+            assert status["parcel"] == "current" and status["sources"] or "signal 9" in status["parcel_error"], cut.steps()
+            if len(cut.steps()) < step:
+                break
+    finally:
+        device.kill()
+        gateway.stop()
+    assert step > 9
 
 
 def test_the_spool_keeps_its_space(tmp_path):

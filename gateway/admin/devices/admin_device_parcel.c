@@ -84,6 +84,10 @@ static struct standing judge(const struct parcel_offers *all,
                                      ? "it runs without --update-key"
                                      : "its agent is too old for parcels"};
     }
+    if (accepted && all->items[0].has_sources &&
+        !json_is_true(report, "parcel_sources")) {
+        return (struct standing){"unable", "its agent is too old for sources"};
+    }
     if (accepted && json_is_text(report, "parcel", "current")) {
         return (struct standing){"current", ""};
     }
@@ -96,6 +100,9 @@ static struct standing judge(const struct parcel_offers *all,
     }
     if (overdue) {
         return (struct standing){"silent", "its report is overdue"};
+    }
+    if (accepted && json_is_text(report, "parcel", "trial")) {
+        return (struct standing){"trial", ""};
     }
     if (accepted && json_is_text(report, "parcel", "downloading")) {
         return (struct standing){"downloading", ""};
@@ -186,6 +193,24 @@ static void put_content(const struct parcel *p, struct json_writer *w)
     json_write_text(w, "text", p->text != NULL ? p->text : "");
 }
 
+static int put_sources(struct request *r, const struct view *v, struct err *err)
+{
+    const struct parcel_file *f = &v->parcel.sources;
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
+
+    if (f->size == 0) {
+        return 0;
+    }
+    int rc = device_parcel_fetch(r->store, &v->offers.items[0], f->sha256, 0,
+                                 f->size, &text, err);
+
+    if (rc == 0) {
+        buf_char(&text, '\0');
+        json_write_text(r->json, "sources", (const char *)text.data);
+    }
+    return rc;
+}
+
 /* The devices are shown even if the parcel's objects are gone. */
 static void put_parcel(struct request *r, struct view *v)
 {
@@ -205,7 +230,8 @@ static void put_parcel(struct request *r, struct view *v)
         json_write_u64(w, "earlier_serial", v->offers.items[1].serial);
     }
     if (device_parcel_load(r->store, o, &v->parcel, &why) != 0 ||
-        device_parcel_check_files(r->store, o, &v->parcel, &why) != 0) {
+        device_parcel_check_files(r->store, o, &v->parcel, &why) != 0 ||
+ put_sources(r, v, &why) != 0) {
         json_write_text(w, "error", why.text);
     }
     put_content(&v->parcel, w);
@@ -308,6 +334,7 @@ static int inspect(struct request *r, struct view *v, struct parcel_offer *o,
     }
     o->serial = p->serial;
     o->size = p->len;
+    o->has_sources = p->sources.size > 0;
     o->era = meta_point_now(r->store->meta, 0).era;
     if (strcmp(p->place, v->place) != 0) {
         return err_set(err, ERR_BAD_INPUT,
