@@ -8,6 +8,7 @@ import { ask, big, button, card, changed, check, choice, command, crumbs, div, e
 import { count, size, time } from "./format.js";
 import { filtered } from "./pages.js";
 import { groupParcelCard } from "./parcels.js";
+import { rolloutsCard } from "./rollouts.js";
 
 export const tabs = (/** @type {string} */ here) =>
   h("nav", { class: "tabs", "aria-label": "Devices and groups" },
@@ -84,8 +85,8 @@ export async function showCode(whom, made, which, uses = "") {
   changed();
 }
 
-/** @param {any} g @param {number} now @param {unknown} parcel its card */
-const one = (g, now, parcel) => ({ title: g.name, content: [
+/** @param {any} g @param {number} now @param {unknown[]} offers their cards */
+const one = (g, now, offers) => ({ title: g.name, content: [
   crumbs(["Devices", "#/devices"], ["Groups", "#/device-groups"], [g.name]),
   head(g.name, g.devices > 0 &&
     h("a", { class: "button", href: pageOf("group-recordings", g.name) }, "Recordings"),
@@ -104,7 +105,7 @@ const one = (g, now, parcel) => ({ title: g.name, content: [
         : keyList(g.defaults.recipients)],
       ["Enrolment code", g.code_uses > 0 && g.code_expires_ms > now
         ? `For ${count(g.code_uses)} more, until ${time(g.code_expires_ms)}` : "None"]]))),
-  parcel,
+  ...offers,
   policyCard({ group: g.name }, g.policy,
     "The policy applies to the group's devices that have none of their own. Its redaction applies to all of them.",
     () => storedPolicy(g.name))] });
@@ -115,7 +116,9 @@ export async function show([name], signal) {
   const { groups, now_ms: now } = await admin("GET", "devices/groups", {}, { signal });
   const chosen = groups.find((g) => g.name === name);
 
-  if (chosen) return one(chosen, now, await groupParcelCard(name, signal));
+  if (chosen) {
+    return one(chosen, now, await Promise.all([rolloutsCard(name, signal), groupParcelCard(name, signal)]));
+  }
   if (name) throw new Error(`There is no group "${name}".`);
   return { title: "Groups of devices", content: [
     head("Devices", button("Create a group", create, "primary")), tabs("Groups"),

@@ -131,10 +131,12 @@ function review(before, after) {
 export function policyCard(whose, policy, effect, reread) {
   /** @param {object} next */
   async function commit(next) {
-    if (!await ask({ title: "Save this policy?", body: [review(policy, next), hint(effect)],
-      act: async () => {
+    if (!await ask({ title: "Save this policy?", body: [review(policy, next), hint(effect),
+      whose.group && field("Roll it out to this percentage of the devices (optional)",
+        { name: "share", type: "number", min: 1, max: 100 }, "A rollout halts if its devices fail or fall silent.")],
+      act: async ({ share }) => {
         await unchanged(policy, reread());
-        await admin("POST", "devices/policy", whose, { body: JSON.stringify(next) });
+        await admin("POST", "devices/policy", share ? { ...whose, share } : whose, { body: JSON.stringify(next) });
       } })) throw new Declined();
     return "The policy was saved. A device gets it with its next report.";
   }

@@ -19,6 +19,7 @@ const stateOf = (/** @type {any} */ d) => badge(LEVELS[d.state] ?? "warn",
 
 const offerOf = (/** @type {any} */ parcel) => [
   ["Newest parcel", `${parcel.serial}, offered to ${parcel.share}% of the group`],
+  parcel.halted_ms > 0 && ["Rollout", badge("bad", "halted")],
   parcel.error && ["Problem in the store", parcel.error]];
 
 /**

@@ -2002,6 +2002,8 @@ paths:
         - {name: name, in: query, description: "Give one of name, group and all", schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
         - {name: all, in: query, schema: {type: boolean}}
+        - {name: share, in: query, description: "Roll the policy out to this percentage of the group. With an empty patch it is the present one, which 0 withdraws. Only with group", schema: {type: integer, minimum: 0, maximum: 100}}
+        - {name: tolerate, in: query, description: "The rollout halts if a higher percentage of the devices that it has reached fail or fall silent. Only with share", schema: {type: integer, minimum: 0, maximum: 100, default: 10}}
       requestBody:
         description: "The whole policy, or {\"merge\": PATCH} with a JSON Merge Patch (RFC 7396) of it"
         content: {application/json: {schema: {type: object}}}
@@ -2213,6 +2215,7 @@ paths:
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: share, in: query, required: true, description: "Percent. 0 withdraws the offer for the release's processor, or without bucket and key all offers", schema: {type: integer, minimum: 0, maximum: 100}}
+        - {name: tolerate, in: query, description: "The rollout halts if a higher percentage of the devices that it has reached fail or fall silent. Only with share", schema: {type: integer, minimum: 0, maximum: 100, default: 10}}
         - {name: bucket, in: query, schema: {type: string}}
         - {name: key, in: query, schema: {type: string}}
       responses:
@@ -2220,6 +2223,32 @@ paths:
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/devices/groups/rollouts:
+    get:
+      operationId: AdminDeviceRollouts
+      tags: [devices]
+      summary: How far the policy, the parcel and the updates of a group have got
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: The counts by state are those of the selected devices. Until all servers are upgraded, available is false and no rollout halts
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [available, rollouts]
+                properties:
+                  rollouts:
+                    type: array
+                    items:
+                      type: object
+                      required: [kind, state, share, tolerate, halted_ms, devices, selected, current, trial, downloading, paused, waiting, held, failed, silent, unable, problems]
+                      properties:
+                        kind: {enum: [policy, parcel, update]}
+                        state: {enum: [running, done, halted]}
+                        problems: {type: array, maxItems: 20, items: {type: object, required: [name, state, reason]}}
+        "404": {$ref: "#/components/responses/Error"}
   /-/devices/groups/parcels:
     get:
       operationId: AdminDeviceParcels
@@ -2249,6 +2278,7 @@ paths:
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: share, in: query, required: true, description: "Percent", schema: {type: integer, minimum: 0, maximum: 100}}
+        - {name: tolerate, in: query, description: "The rollout halts if a higher percentage of the devices that it has reached fail or fall silent. Only with share", schema: {type: integer, minimum: 0, maximum: 100, default: 10}}
         - {name: sha256, in: query, description: "Of the parcel. Without it, the newest offer is repeated", schema: {type: string}}
         - {name: bucket, in: query, description: "Only with sha256", schema: {type: string}}
         - {name: prefix, in: query, description: "It precedes the SHA-256 in the keys of the parcel and its files. Only with sha256", schema: {type: string}}

@@ -12,6 +12,9 @@
 
 #define MEMBER "{\"godwit_habit\":"
 
+static const char *const told_names[HABIT_OFFERS] = {
+    "told_policy", "told_parcel", "told_update"};
+
 void habit_note(struct habit *h, uint64_t seen_ms, uint64_t now_ms)
 {
     if (h->since_ms == 0 || h->since_ms > now_ms) {
@@ -129,6 +132,15 @@ void habit_put(const struct habit *h, const char *report, size_t len,
     if (h->agent[0] != '\0') {
         json_write_text(&w, "agent", h->agent);
     }
+    for (size_t i = 0; i < HABIT_OFFERS; i++) {
+        if (h->told[i].since_ms != 0) {
+            json_write_object(&w, told_names[i]);
+            json_write_u64(&w, "since_ms", h->told[i].since_ms);
+            json_write_u64(&w, "at_ms", h->told[i].at_ms);
+            json_write_bool(&w, "had_trouble", h->told[i].had_trouble);
+            json_write_end(&w);
+        }
+    }
     json_write_finish(&w);
     /* Only an empty object has no quote. */
     buf_str(out, memchr(members, '"', rest) != NULL ? "," : "");
@@ -159,6 +171,14 @@ void habit_read(const char *stored, struct habit *out)
         .unplanned_ms = json_u64_or(habit, "unplanned_ms", 0),
         .rejected_ms = json_u64_or(habit, "rejected_ms", 0)};
     json_copy_text(habit, "agent", out->agent, sizeof out->agent);
+    for (size_t i = 0; i < HABIT_OFFERS; i++) {
+        const struct json_node *told = json_at(habit, told_names[i]);
+
+        out->told[i] = (struct habit_told){
+            .since_ms = json_u64_or(told, "since_ms", 0),
+            .at_ms = json_u64_or(told, "at_ms", 0),
+            .had_trouble = json_is_true(told, "had_trouble")};
+    }
     json_tree_free(tree);
 }
 

@@ -24,6 +24,15 @@ struct json_node;
 #define HABIT_DAY_MS ((uint64_t)86400 * 1000)
 #define HABIT_LIMIT_MIN_MS ((uint64_t)10 * 60 * 1000)
 
+constexpr size_t HABIT_OFFERS = 3; /* the kinds of rollouts (rollout.h) */
+
+/* When the device was first told of a rollout. */
+struct habit_told {
+    uint64_t since_ms; /* that of the rollout; 0: of none */
+    uint64_t at_ms;
+    bool had_trouble; /* already, so the rollout is not blamed for any */
+};
+
 struct habit {
     uint64_t since_ms; /* time of the first report; 0 if none */
     /* The longest gap between two reports during the week in which the device
@@ -41,6 +50,7 @@ struct habit {
     uint64_t absent_ms;   /* for files on a volume that is gone */
     /* The release that the last report's User-Agent named, or "". */
     char agent[RELEASE_VERSION_MAX + 1];
+    struct habit_told told[HABIT_OFFERS];
 };
 
 /* Updates @h for a report that arrived at @now_ms. @seen_ms is the time of the

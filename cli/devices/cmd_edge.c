@@ -4,15 +4,15 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json/json_merge.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
-#include "base/settings/typed.h"
 #include "cli/devices/edge_fetch.h"
 #include "cli/devices/edge_gather.h"
 #include "cli/devices/edge_groups.h"
 #include "cli/devices/edge_move.h"
+#include "cli/devices/edge_rollouts.h"
 #include "cli/devices/edge_send.h"
+#include "cli/devices/edge_set_policy.h"
 #include "cli/devices/edge_update.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
@@ -21,8 +21,6 @@
 #include "cli/frame/summary.h"
 #include "cli/frame/table.h"
 #include "cli/transfer/unseal.h"
-#include "fleet/edge_policy.h"
-#include "fleet/policy_units.h"
 
 #define ROW(...) CLI_ROW(struct edge_options, __VA_ARGS__)
 
@@ -66,7 +64,8 @@ static const struct config_row table[] = {
         "enroll: how long the code is valid."),
     ROW("group", STRING, group, NULL, 0, 0, "NAME",
         "enroll, move: put the device in this group.\n"
-        "ls, policy, rm, update, send, fetch, fetches: act on this group."),
+        "ls, policy, rm, update, send, rollouts, fetch, fetches: act on this "
+        "group."),
     ROW("uses", STRING, limit, NULL, 0, 0, "N",
         "enroll: create one enrolment code that up to N devices can use. Give "
         "--group and no device name. The new code replaces the group's "
@@ -92,7 +91,15 @@ static const struct config_row table[] = {
         "update: offer the release to this percentage of the group's devices. "
         "0 withdraws the offer, or all releases if you give no --release.\n"
         "send: offer the parcel to this percentage of the group's devices; for "
-        "a new parcel, the default is 100. 0 withdraws the offer."),
+        "a new parcel, the default is 100. 0 withdraws the offer.\n"
+        "policy: roll the policy out to this percentage of the group's "
+        "devices. "
+        "Without a file, it is the present one. 0 returns all devices to the "
+        "earlier policy."),
+    ROW("tolerate", STRING, tolerate, NULL, 0, 0, "PERCENT",
+        "policy, send, update: with --share, halt the rollout if a higher "
+        "percentage of the devices that it has reached fail or fall silent. "
+        "Default: 10."),
     ROW("folder", STRING, folder, NULL, 0, 0, "DIR",
         "send: the folder whose files the devices get."),
     ROW("sources", STRING, sources, NULL, 0, 0, "FILE",
@@ -514,46 +521,6 @@ static int list(const struct edge_options *o, struct err *err)
 
 /* ---- policies ---- */
 
-static int no_devices(struct err *err)
-{
-    return err_set(err, ERR_NOT_FOUND, "there are no devices");
-}
-
-/* Sets the policy of @device; if that is NULL, of --group or of all devices. */
-static int tell_policy(const struct edge_options *o, const char *device,
-                       const struct buf *policy, struct err *err)
-{
-    struct cli_options common = o->common;
-    struct answer a = {0};
-    int rc;
-
-    if (device == NULL && common.answer_timeout_ms == 0) {
-        common.answer_timeout_ms = EDGE_POLICY_TIMEOUT_MS;
-    }
-    rc = cli_post(&common, "/-/devices/policy",
-                  STRINGS("name", device, "all", o->all ? "true" : NULL,
-                          "group", o->group),
-                  policy, &a, err);
-    answer_warn(&a);
-    if (rc == 0 && common.json) {
-        answer_show(&common, &a, NULL);
-    } else if (rc == 0 && device != NULL) {
-        printf("%s: version %llu\n", device, answer_u64(a.root, "version"));
-    } else if (rc == 0 && o->all) {
-        ANSWER_EACH (d, a.root, "devices") {
-            if (summary_shows("updated devices")) {
-                answer_print(d, "{name}: version {version:n}\n");
-            }
-        }
-        summary_end();
-    } else if (rc == 0) {
-        printf("%s: the policy was updated for %zu devices\n", o->group,
-               answer_list(a.root, "devices")->count);
-    }
-    answer_free(&a);
-    return rc;
-}
-
 /* The part of a document that the operator wrote, and what the device says. */
 static void print_policy(const struct json_node *d)
 {
@@ -616,97 +583,7 @@ static int show_policy(const struct edge_options *o, const char *device,
         return edge_group_show_policy(o, err);
     }
     rc = show_pages(&o->common, NULL, device, print_policies, &total, err);
-    return rc == 0 && total == 0 ? no_devices(err) : rc;
-}
-
-/* Returns ERR_NOT_FOUND if the store has no device. */
-static int check_any(const struct edge_options *o, struct err *err)
-{
-    struct answer a = {0};
-    int rc =
-        cli_ask(&o->common, "GET", "/-/devices", STRINGS("max", "1"), &a, err);
-
-    if (rc == 0 && answer_list(a.root, "devices")->count == 0) {
-        rc = no_devices(err);
-    }
-    answer_free(&a);
-    return rc;
-}
-
-static void tell_of_times(const char *policy)
-{
-    char words[TYPED_WORDS_MAX];
-    struct edge_policy p;
-
-    if (edge_policy_read(policy, strlen(policy), &p, NULL) != 0) {
-        return;
-    }
-    for (unsigned i = 0; i < EDGE_CLASSES; i++) {
-        if (p.classes[i].deadline_ms != 0) {
-            fprintf(stderr,
-                    "A device that runs out of space drops the objects of "
-                    "class %u that are older than %s.\n",
-                    i, typed_duration_words(p.classes[i].deadline_ms, words));
-        }
-    }
-    for (size_t i = 0; i < p.gather_count; i++) {
-        if (p.gather[i].wait_ms < EDGE_GATHER_WAIT_AMPLE_MS &&
-            p.gather[i].count > 1) {
-            fprintf(stderr,
-                    "The rule gather.%zu waits %s, so readings that are as far "
-                    "apart each become an object. "
-                    "For such sensors, set \"wait\": \"1h\".\n",
-                    i, typed_duration_words(p.gather[i].wait_ms, words));
-        }
-    }
-    edge_policy_free(&p);
-}
-
-/* @body is one that the server has accepted. */
-static void tell_consequences(const struct buf *body, bool is_patch)
-{
-    struct json_tree *tree = json_tree_of((const char *)body->data);
-    const struct json_node *given =
-        json_at(json_tree_root(tree), is_patch ? "merge" : "");
-
-    if (given != NULL) {
-        char *fields = json_merge("{}", given);
-
-        tell_of_times(fields);
-        free(fields);
-    }
-    json_tree_free(tree);
-}
-
-/* Applies --merge, or sets the policy of --set or an empty one. */
-static int set_policy(const struct edge_options *o, const char *device,
-                      struct err *err)
-{
-    struct buf policy = {0};
-    int rc = 0;
-
-    if (o->set != NULL) {
-        rc = edge_read_file(o->set, &policy, err);
-        err_wrap(err, rc, "--set");
-    } else if (o->merge != NULL) {
-        struct json_writer w = json_write_start(&policy);
-
-        rc = edge_put_patch(o, &w, err);
-        json_write_finish(&w);
-    } else {
-        buf_str(&policy, "{}");
-    }
-    if (rc == 0 && o->all) {
-        rc = check_any(o, err);
-    }
-    if (rc == 0) {
-        rc = tell_policy(o, device, &policy, err);
-    }
-    if (rc == 0 && policy_units_shorten(&policy, NULL) == 0) {
-        tell_consequences(&policy, o->merge != NULL);
-    }
-    buf_free(&policy);
-    return rc;
+    return rc == 0 && total == 0 ? edge_no_devices(err) : rc;
 }
 
 static int act_policy(const struct edge_options *o, int rest, char **argv,
@@ -715,16 +592,22 @@ static int act_policy(const struct edge_options *o, int rest, char **argv,
     bool many = o->all || o->group != NULL;
     const char *device = many ? NULL : argv[2];
     bool has_file = o->set != NULL || o->merge != NULL;
-    const char *verb = has_file ? "clear" : argv[rest];
+    bool is_step = o->share != NULL && !has_file && rest == 1;
+    const char *verb = has_file || is_step ? "clear" : argv[rest];
 
-    if (rest != 1 + !many + !has_file || (o->all && o->group != NULL) ||
+    if (o->share != NULL && (o->group == NULL || strcmp(verb, "show") == 0)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--share applies only to a change of a --group");
+    }
+    if (rest != 1 + !many + !(has_file || is_step) ||
+        (o->all && o->group != NULL) ||
         (strcmp(verb, "show") != 0 && strcmp(verb, "clear") != 0)) {
         return err_set(err, ERR_BAD_INPUT,
                        "usage: godwit edge policy DEVICE|--group NAME|--all "
                        "show|clear|--set FILE|--merge FILE");
     }
     return strcmp(verb, "show") == 0 ? show_policy(o, device, err)
-                                     : set_policy(o, device, err);
+                                     : edge_set_policy(o, device, is_step, err);
 }
 
 /* ---- the command ---- */
@@ -733,7 +616,7 @@ static int usage(struct err *err)
 {
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, groups, group NAME, keygen FILE, sign "
-                   "PROGRAM, update, send, fetch, fetches, or "
+                   "PROGRAM, update, send, rollouts, fetch, fetches, or "
                    "(enroll|show|policy|move|revoke|rm) DEVICE");
 }
 
@@ -752,6 +635,9 @@ static int act_alone(const struct edge_options *o, const char *verb,
     }
     if (strcmp(verb, "send") == 0) {
         return edge_send(o, err);
+    }
+    if (strcmp(verb, "rollouts") == 0) {
+        return edge_rollouts(o, err);
     }
     if (o->group != NULL && strcmp(verb, "enroll") == 0) {
         return edge_has_terms(o) || o->merge != NULL
@@ -774,7 +660,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const char *verb = argv[1];
 
     if (unseal_refuse_identities(&o->recipient, err) != 0 ||
-        edge_gather_check(o, err) != 0) {
+        edge_gather_check(o, err) != 0 || edge_rollout_validate(o, err) != 0) {
         return ERR_BAD_INPUT;
     }
     if (o->merge != NULL &&
@@ -864,10 +750,14 @@ static const struct cli_verb verbs[] = {
      "Offer an uploaded release to a group, and show the progress. See "
      "docs/reference/UPDATES.md."},
     {"send --group NAME",
-     "Give a group's devices files, sources or new keys, in a signed parcel. An omitted "
+     "Give a group's devices files, sources or new keys, in a signed parcel. "
+     "An omitted "
      "part is kept from the previous parcel. Without --key, it shows which "
      "device has what; with only --share, it repeats the offer "
      "(docs/reference/PARCELS.md)."},
+    {"rollouts --group NAME",
+     "Show how far a group's policy, parcel and updates have got, and which "
+     "devices have failed (docs/operate/ROLLOUTS.md)."},
     {NULL, NULL},
 };
 

@@ -28,7 +28,7 @@ struct edge_options {
     uint64_t expires_ms;
     bool read, write_only, all;
     char *set, *merge, *group, *limit;
-    char *key, *version, *output, *release, *share;
+    char *key, *version, *output, *release, *share, *tolerate;
     char *folder, *sources, *store;
     char *since, *until, *id, *playlist, *proxy;
     bool urgent, uncertain, again, wait, cancel, objects;

@@ -132,6 +132,12 @@ static int check_kept(const struct sending *s, struct err *err)
                        "with another key or for another prefix",
                        kept);
     }
+    if (o->sources == NULL && p->sources.size > 0 && o->share == NULL &&
+        answer_u64(root, "parcel.halted_ms?") != 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "give --sources or --share: the previous parcel has "
+                       "halted, and this would pass its sources on to all");
+    }
     if (kept != NULL && o->share == NULL &&
         answer_u64(root, "parcel.share") < 100) {
         return err_set(err, ERR_BAD_INPUT,
@@ -240,7 +246,8 @@ static int upload(struct sending *s, struct err *err)
         .parallel = PARTS_AT_ONCE,
         .part_bytes = PART_BYTES,
         .multipart_min = 2 * PART_BYTES,
-        .progress = progress_new("parcel", p->bytes + p->sources.size + p->len, false)};
+        .progress =
+            progress_new("parcel", p->bytes + p->sources.size + p->len, false)};
     int rc = s3_client_head_bucket(s->client, s->to.bucket, err);
 
     if (rc == ERR_NO_BUCKET || rc == ERR_NOT_FOUND) {
@@ -321,13 +328,13 @@ static int send_parcel(struct s3_client *client, const struct edge_options *o,
     rc = rc == 0 ? upload(&s, err) : rc;
     if (rc == 0) {
         const char *previous = answer_text(s.group.root, "parcel.sha256?");
-        rc = answer_ask(
-            client, "POST", ROUTE,
-            STRINGS("name", o->group, "share",
-                    o->share != NULL ? o->share : "100", "bucket", s.to.bucket,
-                    "prefix", s.to.key, "sha256", s.parcel.sha256, "previous",
-                    *previous != '\0' ? previous : "none"),
-            NULL, err);
+        rc = answer_ask(client, "POST", ROUTE,
+                        STRINGS("name", o->group, "share",
+                                o->share != NULL ? o->share : "100", "tolerate",
+                                o->tolerate, "bucket", s.to.bucket, "prefix",
+                                s.to.key, "sha256", s.parcel.sha256, "previous",
+                                *previous != '\0' ? previous : "none"),
+                        NULL, err);
     }
     if (rc == 0) {
         print_signed(&s);
@@ -372,6 +379,8 @@ static void print_parcel(const struct json_node *p)
                  "parcel     {serial:n}, offered to {share:n}% of the devices");
     answer_print_set(p, "; the others are offered {earlier_serial?:n}");
     answer_print(p, "\nobject     s3://{bucket}/{prefix}{sha256}\n");
+    answer_print_set(
+        p, "halted     {halted_ms?:time}; see godwit edge rollouts\n");
     answer_print_set(p, "error      {error?}\n");
     if (answer_bool(p, "restored?")) {
         puts(
@@ -438,16 +447,11 @@ static int show(struct s3_client *client, const struct edge_options *o,
 
 static int check_options(const struct edge_options *o, struct err *err)
 {
-    uint64_t share;
-
     if (o->group == NULL) {
         return err_set(err, ERR_BAD_INPUT, "send needs --group");
     }
-    if (o->share != NULL && (!text_u64(o->share, &share) || share > 100)) {
-        return err_set(err, ERR_BAD_INPUT, "--share: must be 0 to 100");
-    }
-    if (o->key == NULL &&
-        (o->folder != NULL || o->sources != NULL || o->store != NULL || o->recipient.count > 0)) {
+    if (o->key == NULL && (o->folder != NULL || o->sources != NULL ||
+                           o->store != NULL || o->recipient.count > 0)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--key is required: the file from godwit edge keygen, "
                        "which signs the parcel");
@@ -475,9 +479,10 @@ int edge_send(const struct edge_options *o, struct err *err)
     if (o->key != NULL) {
         rc = send_parcel(client, o, err);
     } else if (o->share != NULL) {
-        rc =
-            answer_ask(client, "POST", ROUTE,
-                       STRINGS("name", o->group, "share", o->share), NULL, err);
+        rc = answer_ask(client, "POST", ROUTE,
+                        STRINGS("name", o->group, "share", o->share, "tolerate",
+                                o->tolerate),
+                        NULL, err);
     }
     rc = rc == 0 ? show(client, o, err) : rc;
     s3_client_free(client);

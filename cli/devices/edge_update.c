@@ -151,6 +151,13 @@ static void print_offers(const struct edge_options *o,
         printf("no update is offered to the group %s\n", o->group);
     } else {
         table_print(columns, json, "updates");
+        ANSWER_EACH (u, json, "updates") {
+            if (answer_u64(u, "halted_ms?") != 0) {
+                answer_print(u,
+                             "the rollout for {arch} has halted; see godwit "
+                             "edge rollouts\n");
+            }
+        }
         print_unreached(json);
     }
 }
@@ -174,8 +181,8 @@ int edge_update_offer(const struct edge_options *o, struct err *err)
     if (rc == 0) {
         rc = cli_ask(&o->common, o->share != NULL ? "POST" : "GET",
                      "/-/devices/groups/updates",
-                     STRINGS("name", o->group, "share", o->share, "bucket",
-                             t.bucket, "key", t.key),
+                     STRINGS("name", o->group, "share", o->share, "tolerate",
+                             o->tolerate, "bucket", t.bucket, "key", t.key),
                      &a, err);
     }
     if (rc == 0 && answer_show(&o->common, &a, NULL)) {

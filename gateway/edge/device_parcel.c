@@ -8,6 +8,7 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "fleet/rollout.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/device_update.h"
 #include "meta/meta.h"
@@ -24,7 +25,7 @@ static struct parcel_offer read_offer(const struct json_node *n)
                                  .share = json_u64_or(n, "share", 0),
                                  .size = json_u64_or(n, "size", 0),
                                  .era = json_u64_or(n, "era", 0),
- .has_sources = json_is_true(n, "sources"),
+                                 .has_sources = json_is_true(n, "sources"),
                                  .sha256 = json_text_or(n, "sha256", ""),
                                  .bucket = json_text_or(n, "bucket", ""),
                                  .prefix = json_text_or(n, "prefix", "")};
@@ -113,6 +114,8 @@ void device_parcels_put(const char *defaults, const struct parcel_offer *newest,
     begin_offer(newest, NULL, &w);
     last = newest->share < 100 ? last_to_all(&old) : NULL;
     if (last == &old.halted ||
+        (last == old.items && rollout_holds_back(json_tree_root(old.defaults),
+                                                 ROLLOUT_OF_PARCEL, NULL)) ||
         (last != NULL && last->serial == newest->serial)) {
         begin_offer(last, "halted", &w);
     } else if (last != NULL) {
@@ -125,11 +128,14 @@ void device_parcels_put(const char *defaults, const struct parcel_offer *newest,
 
 const struct parcel_offer *device_parcel_for(const struct parcel_offers *all,
                                              const char *device,
-                                             uint64_t serial)
+                                             const struct json_node *report)
 {
     const struct parcel_offer *newest = &all->items[0], *earlier = newest + 1;
+    uint64_t serial = json_u64_or(report, "parcel_serial", 0);
 
-    if (all->count > 0 && release_is_in_share(device, newest->share)) {
+    if (all->count > 0 && release_is_in_share(device, newest->share) &&
+        (report == NULL || !rollout_holds_back(json_tree_root(all->defaults),
+                                               ROLLOUT_OF_PARCEL, report))) {
         return newest;
     }
     return all->count > 1 && earlier->serial >= serial ? earlier : NULL;
@@ -138,7 +144,7 @@ const struct parcel_offer *device_parcel_for(const struct parcel_offers *all,
 const struct parcel_offer *device_parcel_first(const struct parcel_offers *all,
                                                const char *device)
 {
-    const struct parcel_offer *offered = device_parcel_for(all, device, 0);
+    const struct parcel_offer *offered = device_parcel_for(all, device, NULL);
 
     return offered != NULL ? offered : last_to_all(all);
 }

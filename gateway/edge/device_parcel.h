@@ -30,6 +30,7 @@
 
 struct buf;
 struct err;
+struct json_node;
 struct json_tree;
 struct meta_device;
 struct store;
@@ -60,11 +61,11 @@ void device_parcels_free(struct parcel_offers *all);
  */
 void device_parcels_put(const char *defaults, const struct parcel_offer *newest,
                         struct buf *out);
-/* Returns the offer for @device, which has accepted the parcel @serial, or
- * NULL. */
+/* Returns the offer for @device, or NULL. Without the @report that is being
+ * answered, a halt (fleet/rollout.h) makes no difference. */
 const struct parcel_offer *device_parcel_for(const struct parcel_offers *all,
                                              const char *device,
-                                             uint64_t serial);
+                                             const struct json_node *report);
 /* Returns the parcel whose recipients @device gets when it enrols, or NULL. */
 const struct parcel_offer *device_parcel_first(const struct parcel_offers *all,
                                                const char *device);

@@ -17,6 +17,7 @@
 #include "fleet/edge_policy.h"
 #include "fleet/former_policy.h"
 #include "fleet/obedience.h"
+#include "fleet/rollout.h"
 #include "gateway/edge/device_ended.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/stale_redaction.h"
@@ -52,7 +53,8 @@ struct round {
     struct request *r;
     struct device_change change;
     struct known redaction, group_policy;
-    bool proposed; /* any command of a page */
+    struct json_tree *defaults; /* of that group; may be NULL */
+    bool proposed;              /* any command of a page */
 };
 
 static void known_set(struct known *k, const char *name, const char *value)
@@ -67,6 +69,7 @@ static void round_free(struct round *w)
 {
     known_set(&w->redaction, NULL, NULL);
     known_set(&w->group_policy, NULL, NULL);
+    json_tree_free(w->defaults);
 }
 
 /* ---- what a policy is made of ---- */
@@ -110,6 +113,8 @@ static int read_group(struct round *w, const char *name, struct err *err)
     }
     known_set(&w->group_policy, name,
               rc == 0 && *g.policy != '\0' ? g.policy : "{}");
+    json_tree_free(w->defaults);
+    w->defaults = json_tree_of(g.defaults);
     meta_device_group_free(&g);
     return 0;
 }
@@ -145,6 +150,8 @@ struct composed {
     char *overrides; /* NULL: none */
     char *added;     /* the document's "redact" */
     bool inherited;
+    const char *of_group; /* borrowed from the round */
+    uint64_t rollout;     /* the id of the one that gives it that; or 0 */
 };
 
 static void composed_free(struct composed *c)
@@ -182,7 +189,7 @@ static int inherit(struct round *w, const struct json_node *overrides,
     struct json_tree *tree;
     char *text = NULL;
 
-    out->policy = mem_strdup(w->group_policy.value);
+    out->policy = mem_strdup(out->of_group);
     out->inherited = !is_empty(out->policy);
     apply_patch(&text, overrides);
     apply_patch(&text, w->change.patch);
@@ -244,11 +251,34 @@ static int validate_added(const char *added, struct err *err)
     return 0;
 }
 
-/* For the device with these @settings. The caller frees @out, also after a
- * failure. */
-static int compose(struct round *w, const struct json_node *settings,
-                   const char *old, const char *group, struct composed *out,
-                   struct err *err)
+/* A rollout gives a device the group's newest policy only when it reports or is
+ * new, so that a halt keeps it from all others. */
+static void choose_of_group(const struct round *w, const struct meta_device *d,
+                            const struct json_node *settings,
+                            struct composed *out)
+{
+    const struct rollout_device member = {.name = d->name,
+                                          .settings = settings};
+    const bool is_due = w->change.report != nullptr || d->report == nullptr;
+    struct rollout r;
+
+    out->of_group = w->group_policy.value;
+    if (!rollout_read(json_tree_root(w->defaults), ROLLOUT_OF_POLICY, &r)) {
+        return;
+    }
+    if (rollout_has_begun(&r, &member)
+            ? release_is_in_share(d->name, r.share)
+            : is_due && rollout_reaches(&r, &member)) {
+        out->rollout = r.id;
+    } else {
+        out->of_group = json_text_or(r.offer, "earlier", "{}");
+    }
+}
+
+/* For @d with these @settings. The caller frees @out, also after a failure. */
+static int compose(struct round *w, const struct meta_device *d,
+                   const struct json_node *settings, const char *old,
+                   const char *group, struct composed *out, struct err *err)
 {
     int rc = read_redaction(w, json_text_or(settings, "bucket", ""), err);
 
@@ -259,19 +289,19 @@ static int compose(struct round *w, const struct json_node *settings,
     if (rc != 0) {
         return rc;
     }
+    choose_of_group(w, d, settings, out);
     rc = compose_own(w, json_at(settings, "policy"), old, out, err);
     if (rc != 0) {
         return rc;
     }
-    char *tightened =
-        former_policy_tightened(w->group_policy.value, out->policy);
+    char *tightened = former_policy_tightened(out->of_group, out->policy);
 
     if (tightened != nullptr) {
         free(out->policy);
         out->policy = tightened;
     }
-    out->added = former_policy_added(w->redaction.value, w->group_policy.value,
-                                     out->policy);
+    out->added =
+        former_policy_added(w->redaction.value, out->of_group, out->policy);
     return validate_added(out->added, err);
 }
 
@@ -319,7 +349,7 @@ static void note_if_too_old(struct round *w, const struct meta_device *d,
     if (group == NULL) {
         group = json_text_or(settings, "group", "");
     }
-    if (compose(w, settings, old, group, &c, NULL) == 0) {
+    if (compose(w, d, settings, old, group, &c, NULL) == 0) {
         struct agent_need need = agent_need_of_policy(agent, c.policy, c.added);
 
         if (need.fit > agent_need_of_policy(agent, old, redact).fit) {
@@ -461,6 +491,9 @@ static int put_signed(struct round *w, const char *device, uint64_t version,
         if (c->inherited) {
             json_write_bool(out, "inherited", true);
         }
+        if (c->rollout != 0) {
+            json_write_u64(out, "rollout", c->rollout);
+        }
         if (has_keep_rules(c->policy)) {
             json_write_bool(out, "keeps", true);
         }
@@ -491,11 +524,12 @@ static int put_policy(struct round *w, const struct meta_device *d,
     const struct json_node *before = json_tree_root(stored);
     const struct json_node *report = w->change.report;
     struct composed c = {.policy = NULL};
-    int rc = compose(w, settings, old, group, &c, err);
+    int rc = compose(w, d, settings, old, group, &c, err);
 
     if (rc == 0 &&
         (is_edit(&w->change) || w->change.row != nullptr ||
          is_other(c.policy, old) || strcmp(old_redaction, c.added) != 0 ||
+         (c.rollout != 0 && c.rollout != json_u64_or(present, "rollout", 0)) ||
          must_insist(w->r, present, before, report))) {
         *version = obedience_next_version(
             present, report != NULL ? report : before,

@@ -10,7 +10,8 @@
  * with "inherited":true if it is the group's, and "keeps":true if it has keep
  * rules. Fields that were merged into the policy of a device without its own
  * are kept beside it as "overrides", so that the device goes on following its
- * group in all others.
+ * group in all others. During a rollout, the group's policy is the newest or
+ * the earlier one (fleet/rollout.h).
  *
  * Every change makes the next
  * version, and none overwrites another that was made at the same time. In a

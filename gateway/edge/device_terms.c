@@ -109,7 +109,7 @@ int device_terms_take(struct device_terms *t, const struct json_node *member,
 
 bool device_terms_has(const char *member)
 {
-    return strcmp(member, "updates") != 0 && strcmp(member, "parcels") != 0;
+    return !names_have(STRINGS("updates", "parcels", "rollouts"), member);
 }
 
 static bool is_for_cluster(const struct device_terms *t)

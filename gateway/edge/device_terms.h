@@ -45,7 +45,7 @@ void device_terms_init(struct device_terms *t);
 int device_terms_take(struct device_terms *t, const struct json_node *member,
                       struct err *err);
 /* Returns false for the members of a group's defaults that hold its offers
- * (device_update.h, device_parcel.h). */
+ * (device_update.h, device_parcel.h, fleet/rollout.h). */
 bool device_terms_has(const char *member);
 /* Checks the terms as a whole. ERR_BAD_INPUT, ERR_NO_BUCKET. */
 int device_terms_check(struct store *store, const struct device_terms *t,

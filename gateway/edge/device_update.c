@@ -8,6 +8,7 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "fleet/rollout.h"
 #include "gateway/edge/device_terms.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/objects/sse.h"
@@ -78,9 +79,11 @@ void device_offers_put(const char *terms, const char *old,
             device_copy_member(&w, m);
         }
     }
-    m = json_at(json_tree_root(offers), "parcels");
-    if (m != NULL) {
-        device_copy_member(&w, m);
+    for (m = offers != NULL ? json_tree_root(offers)->first : NULL; m != NULL;
+         m = m->next) {
+        if (!device_terms_has(m->name) && strcmp(m->name, "updates") != 0) {
+            device_copy_member(&w, m);
+        }
     }
     for (const char *const *arch = release_archs; *arch != NULL; arch++) {
         bool changed = change != NULL && change->release.arch == *arch;
@@ -103,9 +106,20 @@ void device_offers_put(const char *terms, const char *old,
     json_tree_free(offers);
 }
 
+static bool is_held(const char *defaults, const char *arch,
+                    const struct json_node *report)
+{
+    struct json_tree *tree = json_tree_of(defaults);
+    bool held = report != NULL &&
+                rollout_holds_back(json_tree_root(tree), arch, report);
+
+    json_tree_free(tree);
+    return held;
+}
+
 int device_offer_find(struct store *store, const struct meta_device *d,
-                      const char *arch, struct device_offer *out,
-                      struct err *err)
+                      const struct json_node *report, const char *arch,
+                      struct device_offer *out, struct err *err)
 {
     struct meta_device_group g = {.policy = NULL};
     struct device_offer o = {.bucket = NULL};
@@ -115,7 +129,8 @@ int device_offer_find(struct store *store, const struct meta_device *d,
                  : ERR_NOT_FOUND;
 
     if (rc == 0 && device_offer_read(g.defaults, arch, &o) &&
-        release_is_in_share(d->name, o.share)) {
+        release_is_in_share(d->name, o.share) &&
+        !is_held(g.defaults, arch, report)) {
         *out = o;
     } else if (rc == 0 || rc == ERR_NOT_FOUND) {
         device_offer_free(&o);

@@ -22,6 +22,7 @@
 
 struct buf;
 struct err;
+struct json_node;
 struct meta_device;
 struct meta_object;
 struct store;
@@ -45,10 +46,11 @@ void device_offers_put(const char *terms, const char *old,
                        const struct device_offer *change, struct buf *out);
 
 /* Finds the offer for the device @d, whose processor is @arch. ERR_NOT_FOUND if
- * there is none, or the device is outside its share. */
+ * there is none, or the device is outside its share. With the @report that is
+ * being answered, which may be NULL, also if a halt holds the device back. */
 int device_offer_find(struct store *store, const struct meta_device *d,
-                      const char *arch, struct device_offer *out,
-                      struct err *err);
+                      const struct json_node *report, const char *arch,
+                      struct device_offer *out, struct err *err);
 
 /* Appends @len bytes of @object from @offset. ERR_BAD_INPUT under SSE-C. */
 int device_read_object(struct store *store, const struct meta_object *object,

@@ -10,17 +10,20 @@
 #include "base/text.h"
 #include "fleet/agent_needs.h"
 #include "fleet/habit.h"
+#include "fleet/rollout.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_policy.h"
+#include "gateway/edge/device_rollouts.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/access_line.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/identity/access.h"
+#include "store/jobs/jobs.h"
 #include "store/store.h"
 
 /* Returns NULL if an error reply was sent. A newer agent may report members
@@ -54,8 +57,9 @@ static void tell_offer(struct request *r, const struct meta_device *d,
     const char *version = json_text_or(report, "version", "");
     struct device_offer o = {.bucket = NULL};
     struct buf line = {0};
-    int rc = *arch != '\0' ? device_offer_find(r->store, d, arch, &o, NULL)
-                           : ERR_UNSUPPORTED;
+    int rc = *arch != '\0'
+                 ? device_offer_find(r->store, d, report, arch, &o, NULL)
+                 : ERR_UNSUPPORTED;
 
     if (rc == 0 && release_is_newer(o.release.version, version)) {
         release_format(&o.release, &line);
@@ -79,8 +83,7 @@ static void tell_parcel(struct request *r, const struct meta_device *d,
         device_parcels_of(r->store, d, &all, NULL) != 0) {
         return;
     }
-    o = device_parcel_for(&all, d->name,
-                          json_u64_or(report, "parcel_serial", 0));
+    o = device_parcel_for(&all, d->name, report);
     if (o != NULL) {
         reply_header(r, "x-godwit-parcel", "%llu %llu %s",
                      (unsigned long long)o->id, (unsigned long long)o->size,
@@ -119,8 +122,9 @@ static void tell_state(struct request *r, const struct json_node *report)
     }
 }
 
-/* Makes the command that stores the report with the device's updated habit. */
-static void make_command(struct request *r, const struct json_node *parsed)
+/* Makes the command that stores the report with the device's updated habit.
+ * Returns true if a rollout may have to halt for it. */
+static bool make_command(struct request *r, const struct json_node *parsed)
 {
     struct meta_device d = {.policy = NULL};
     const struct buf *report = &r->document;
@@ -130,6 +134,7 @@ static void make_command(struct request *r, const struct json_node *parsed)
     struct err err = {{0}};
     struct json_tree *before;
     struct habit habit;
+    bool is_failure;
 
     if (meta_device_local(r->store->meta, r->user->device, &d, NULL) == 0 &&
         device_policy_insist(r, &d, parsed, &err) != 0) {
@@ -143,6 +148,7 @@ static void make_command(struct request *r, const struct json_node *parsed)
     habit_note_losses(&habit, json_tree_root(before), parsed, r->time_ms);
     json_tree_free(before);
     memcpy(habit.agent, agent.name, sizeof habit.agent);
+    is_failure = device_rollouts_report(r, &d, parsed, &habit);
     habit_put(&habit, (const char *)report->data, report->len, &stored);
     if (stored.len <= META_DEVICE_REPORT_MAX) {
         report = &stored;
@@ -151,6 +157,7 @@ static void make_command(struct request *r, const struct json_node *parsed)
             .report = bytes_of_buf(report), .time_ms = r->time_ms);
     buf_free(&stored);
     meta_device_free(&d);
+    return is_failure;
 }
 
 void edge_report(struct request *r)
@@ -162,9 +169,13 @@ void edge_report(struct request *r)
     if (report == NULL) {
         return;
     }
-    make_command(r, json_tree_root(report));
+    const bool is_failure = make_command(r, json_tree_root(report));
+
     rc = meta_propose_wait(r->store->meta, &r->command, NULL, &err);
     buf_clear(&r->command);
+    if (is_failure) {
+        job_wake(jobs_find(r->store->jobs, "devices"));
+    }
     if (rc == 0) {
         reply(r, 204);
         tell_state(r, json_tree_root(report));
@@ -248,8 +259,8 @@ void edge_update(struct request *r)
     int rc = meta_device_local(r->store->meta, r->user->device, &d, &err);
 
     if (rc == 0) {
-        rc = device_offer_find(r->store, &d, request_param_text(r, "arch"), &o,
-                               &err);
+        rc = device_offer_find(r->store, &d, NULL,
+                               request_param_text(r, "arch"), &o, &err);
     }
     if (rc == 0) {
         rc = read_piece(r, &o, &r->reply_body, &err);
@@ -262,28 +273,47 @@ void edge_update(struct request *r)
     meta_device_free(&d);
 }
 
+static int read_parcel_piece(struct request *r, const struct parcel_offer *o,
+                             struct err *err)
+{
+    const char *sha256 = request_param_text(r, "sha256");
+    uint64_t offset = UINT64_MAX, bytes = 0; /* out of range, unless given */
+
+    if (o == NULL) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "no parcel is offered to this device");
+    }
+    (void)text_u64(request_param_text(r, "offset"), &offset);
+    (void)text_u64(request_param_text(r, "bytes"), &bytes);
+    int rc = device_parcel_fetch(r->store, o, sha256, offset, bytes,
+                                 &r->reply_body, err);
+
+    if (rc == 0) {
+        char *key = device_parcel_key(o, sha256);
+
+        log_piece(r, o->bucket, key);
+        free(key);
+    }
+    return rc;
+}
+
 void edge_parcel(struct request *r)
 {
     struct meta_device d = {.policy = NULL};
     struct parcel_offers all = {.count = 0};
     struct err err = {{0}};
-    uint64_t offset = UINT64_MAX, bytes = 0; /* out of range, unless given */
     int rc = meta_device_local(r->store->meta, r->user->device, &d, &err);
 
-    (void)text_u64(request_param_text(r, "offset"), &offset);
-    (void)text_u64(request_param_text(r, "bytes"), &bytes);
     rc = rc == 0 ? device_parcels_of(r->store, &d, &all, &err) : rc;
     if (rc == 0) {
-        const struct parcel_offer *o = device_parcel_for(&all, d.name, 0);
-        rc = o != NULL ? device_parcel_fetch(
-                             r->store, o, request_param_text(r, "sha256"),
-                             offset, bytes, &r->reply_body, &err)
-                       : err_set(&err, ERR_NOT_FOUND,
-                                 "no parcel is offered to this device");
-        if (o != NULL && rc == 0) {
-            char *key = device_parcel_key(o, request_param_text(r, "sha256"));
-            log_piece(r, o->bucket, key);
-            free(key);
+        const struct parcel_offer *o = device_parcel_for(&all, d.name, NULL);
+
+        rc = read_parcel_piece(r, o, &err);
+        /* A halt offers the earlier parcel, but ends no download. */
+        if (rc == ERR_NOT_FOUND && o == all.items && all.count > 1 &&
+            rollout_holds_back(json_tree_root(all.defaults), ROLLOUT_OF_PARCEL,
+                               NULL)) {
+            rc = read_parcel_piece(r, o + 1, &err);
         }
     }
     reply_piece(r, rc, &err);

@@ -107,6 +107,8 @@ enum route_flag {
       admin_device_parcels, 0)                                                 \
     X(POST, "/-/devices/groups/parcels", AdminDeviceParcelPut,                 \
       admin_device_parcel_put, 0)                                              \
+    X(GET, "/-/devices/groups/rollouts", AdminDeviceRollouts,                  \
+      admin_device_rollouts, 0)                                                \
     X(POST, "/-/devices/groups/code", AdminDeviceGroupCode,                    \
       admin_device_group_code, 0)                                              \
     X(GET, "/-/erasures", AdminErasures, admin_erasures, 0)                    \

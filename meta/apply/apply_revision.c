@@ -100,6 +100,9 @@ static int compare_field(struct step *s, const struct command *c)
         case COMMAND_DEVICE_GROUP_POLICY_IF:
             return compare(s, c->as_DEVICE_GROUP_POLICY_IF.read, ERR_NOT_FOUND,
                            ROW("policy, ''", "device_group"));
+        case COMMAND_DEVICE_GROUP_BOTH_IF:
+            return compare(s, c->as_DEVICE_GROUP_BOTH_IF.read, ERR_NOT_FOUND,
+                           ROW("defaults, policy", "device_group"));
         default:
             return 0;
     }

@@ -158,6 +158,7 @@ enum command_effect {
     X(DEVICE_PUT_IF, 140, 8, device_put_if, device_put_if, AUDITED, FITS, ONE, ACCESS) \
     X(DEVICE_GROUP_IF, 141, 8, device_group_if, device_group_if, AUDITED, FITS, ONE, ACCESS) \
     X(DEVICE_GROUP_POLICY_IF, 142, 11, device_group_if, device_group_policy_if, AUDITED, FITS, ONE, ACCESS) \
+    X(DEVICE_GROUP_BOTH_IF, 174, 15, device_group_if, device_group_both_if, AUDITED, FITS, ONE, ACCESS) \
     X(FETCH_ASK, 143, 12, fetch_ask, fetch_ask, AUDITED, ADDS, ONE, OTHER) \
     X(FETCH_CANCEL, 144, 12, fetch_cancel, fetch_cancel, AUDITED, FITS, ONE, OTHER) \
     X(DEVICE_KEPT, 145, 12, device_kept, device_kept, UPKEEP, FITS, ONE, OTHER) \

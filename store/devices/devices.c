@@ -23,6 +23,7 @@
 #include "meta/tables/devices/meta_kept.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/devices/fleet_growth.h"
+#include "store/devices/rollouts.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/cluster_recipient.h"
 #include "store/store.h"
@@ -398,7 +399,8 @@ static const struct alarm_kind key_lost_alarm = {
     "find the lost root key, add it as a second line to DATA/master.key."};
 static const struct alarm_kind parcel_failed_alarm = {
     "device-parcel-failed",
-    "A device has refused a parcel, has rolled back its sources, or cannot store its files.",
+    "A device has refused a parcel, has rolled back its sources, or cannot "
+    "store its files.",
     "Run godwit edge send --group NAME for the reasons. Remove the cause, and "
     "repeat the offer with --share."};
 static const struct alarm_kind changing_hands_alarm ALARM_IS_ADVICE = {
@@ -579,6 +581,8 @@ static uint64_t devices_round(void *state)
     struct devices *d = state;
     struct affected affected[TROUBLES] = {{0}};
     uint64_t total = 0;
+
+    rollouts_watch(d->store);
     int rc = read_reports(d->store, affected, &total);
 
     for (size_t t = 0; t < TROUBLES; t++) {
@@ -597,6 +601,7 @@ static void devices_close(void *state)
 
     fleet_growth_free(d->growth);
     free(d);
+    rollouts_clear_alarm();
     for (size_t t = 0; t < TROUBLES; t++) {
         alarm_clear(troubles[t].alarm, 0);
     }
@@ -604,7 +609,9 @@ static void devices_close(void *state)
 
 const struct job_kind devices_job = {
     JOB_NAME("devices"),
-    .purpose = "raises alarms for the trouble that devices report",
+    .purpose =
+        "raises alarms for the trouble that devices report, and halts failing "
+        "rollouts",
     .place = JOB_EVERY_SERVER,
     .always = true,
     .open = devices_open,

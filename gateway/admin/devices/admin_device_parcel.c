@@ -4,18 +4,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/seal/seal_key.h"
-#include "fleet/release.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/admin_devices.h"
+#include "gateway/admin/devices/admin_rollouts.h"
 #include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_terms.h"
-#include "gateway/edge/fleet_state.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
 #include "meta/command/revision.h"
@@ -23,6 +23,7 @@
 #include "meta/tables/devices/meta_device_walk.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "policy/store_policy.h"
+#include "store/devices/rollouts.h"
 #include "store/documents/bucket_policy.h"
 #include "store/store.h"
 
@@ -30,8 +31,9 @@
 struct view {
     struct meta_device_group group;
     struct parcel_offers offers;
-    char *place;          /* "BUCKET/PREFIX" of its devices */
-    struct parcel parcel; /* the newest, once it is loaded */
+    struct rollout rollout; /* of the newest, if there is one */
+    char *place;            /* "BUCKET/PREFIX" of its devices */
+    struct parcel parcel;   /* the newest, once it is loaded */
 };
 
 static int view_read(struct request *r, struct view *v, struct err *err)
@@ -42,6 +44,8 @@ static int view_read(struct request *r, struct view *v, struct err *err)
         const struct json_node *terms;
         device_parcels_read(v->group.defaults, &v->offers);
         terms = json_tree_root(v->offers.defaults);
+        CHECK(rollout_read(terms, ROLLOUT_OF_PARCEL, &v->rollout) ==
+              (v->offers.count > 0));
         v->place = mem_printf("%s/%s", json_text_or(terms, "bucket", ""),
                               json_text_or(terms, "prefix", ""));
     }
@@ -58,69 +62,15 @@ static void view_free(struct view *v)
 
 /* ---- showing ---- */
 
-struct standing {
-    const char *state, *reason;
-};
-
-/* Compares the @report of a device with the newest offer. */
-static struct standing judge(const struct parcel_offers *all,
-                             const char *device, const struct json_node *report,
-                             bool overdue)
-{
-    uint64_t serial = json_u64_or(report, "parcel_serial", 0);
-    const struct parcel_offer *own = device_parcel_for(all, device, serial);
-    /* Agents of release 0.3.0 report only the serial. */
-    const char *sha256 = json_text_or(report, "parcel_sha256", NULL);
-    bool accepted = serial == all->items[0].serial &&
-                    (sha256 == NULL || all->count == 0 ||
-                     strcmp(sha256, all->items[0].sha256) == 0);
-
-    if (report == NULL) {
-        return (struct standing){"silent", "it has not reported yet"};
-    }
-    if (json_at(report, "parcel") == NULL) {
-        return (struct standing){"unable",
-                                 json_at(report, "arch") == NULL
-                                     ? "it runs without --update-key"
-                                     : "its agent is too old for parcels"};
-    }
-    if (accepted && all->items[0].has_sources &&
-        !json_is_true(report, "parcel_sources")) {
-        return (struct standing){"unable", "its agent is too old for sources"};
-    }
-    if (accepted && json_is_text(report, "parcel", "current")) {
-        return (struct standing){"current", ""};
-    }
-    if (own != NULL && json_u64_or(report, "parcel_failed", 0) == own->id) {
-        return (struct standing){"failed",
-                                 json_text_or(report, "parcel_error", "")};
-    }
-    if (own != &all->items[0]) {
-        return (struct standing){"unselected", ""};
-    }
-    if (overdue) {
-        return (struct standing){"silent", "its report is overdue"};
-    }
-    if (accepted && json_is_text(report, "parcel", "trial")) {
-        return (struct standing){"trial", ""};
-    }
-    if (accepted && json_is_text(report, "parcel", "downloading")) {
-        return (struct standing){"downloading", ""};
-    }
-    return accepted && json_is_text(report, "parcel", "paused")
-               ? (struct standing){"paused",
-                                   "it waits for its hours, its data "
-                                   "budget or a better link"}
-               : (struct standing){"waiting", ""};
-}
-
 static void put_device(struct request *r, const struct view *v,
                        const struct meta_device *d)
 {
-    struct json_tree *tree = json_tree_of(d->report);
-    const struct json_node *report = json_tree_root(tree);
-    const struct standing s =
-        judge(&v->offers, d->name, report, fleet_is_overdue(d, r->time_ms));
+    [[gnu::cleanup(rollout_member_free)]] struct rollout_member member = {};
+
+    rollout_member_read(d, &member);
+    const struct json_node *report = member.device.report;
+    const struct rollout_standing s =
+        rollout_standing_of(&v->rollout, &member.device, r->time_ms);
     uint64_t serial = json_u64_or(report, "parcel_serial", 0);
     uint64_t missing = json_u64_or(report, "parcel_missing", UINT64_MAX);
     uint64_t bytes = v->parcel.bytes;
@@ -128,7 +78,7 @@ static void put_device(struct request *r, const struct view *v,
 
     json_write_object(w, NULL);
     json_write_text(w, "name", d->name);
-    json_write_text(w, "state", s.state);
+    json_write_text(w, "state", rollout_state_name(s.state));
     json_write_text(w, "reason", s.reason);
     if (serial == v->parcel.serial && bytes > 0 && missing <= bytes) {
         json_write_u64(w, "percent", (bytes - missing) * 100 / bytes);
@@ -137,7 +87,6 @@ static void put_device(struct request *r, const struct view *v,
     json_write_u64(w, "files_serial", json_u64_or(report, "parcel_files", 0));
     json_write_u64(w, "seen_ms", d->seen_ms);
     json_write_end(w);
-    json_tree_free(tree);
 }
 
 static bool is_member(const struct view *v, const struct meta_device *d)
@@ -221,6 +170,7 @@ static void put_parcel(struct request *r, struct view *v)
     json_write_object(w, "parcel");
     json_write_u64(w, "serial", o->serial);
     json_write_u64(w, "share", o->share);
+    json_write_u64(w, "halted_ms", v->rollout.halted_ms);
     json_write_text(w, "sha256", o->sha256);
     json_write_text(w, "bucket", o->bucket);
     json_write_text(w, "prefix", o->prefix);
@@ -231,7 +181,7 @@ static void put_parcel(struct request *r, struct view *v)
     }
     if (device_parcel_load(r->store, o, &v->parcel, &why) != 0 ||
         device_parcel_check_files(r->store, o, &v->parcel, &why) != 0 ||
- put_sources(r, v, &why) != 0) {
+        put_sources(r, v, &why) != 0) {
         json_write_text(w, "error", why.text);
     }
     put_content(&v->parcel, w);
@@ -399,6 +349,10 @@ static int change(struct request *r, uint64_t share, bool *is_outdated,
         o.id = r->time_ms > last ? r->time_ms : last + 1;
         o.share = share;
         device_parcels_put(v.group.defaults, &o, &defaults);
+        rc = admin_rollout_step(r, v.group.defaults, ROLLOUT_OF_PARCEL,
+                                &defaults, err);
+    }
+    if (rc == 0) {
         rc = admin_device_group_replace(r, v.group.name, v.group.defaults,
                                         &defaults, err);
         *is_outdated = rc == ERR_PRECONDITION;

@@ -1,6 +1,7 @@
 /* POST /-/devices/policy: the body (fleet/edge_policy.h) becomes the policy of
  * one device (?name), of a group (?group) or of every device (?all). The body
- * {"merge":PATCH}, which older servers refuse, changes only some fields. See
+ * {"merge":PATCH}, which older servers refuse, changes only some fields. With
+ * ?share, a group's policy is rolled out in steps (admin_rollouts.h). See
  * gateway/edge/device_policy.h.
  */
 #include <stdlib.h>
@@ -18,6 +19,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/redact_names.h"
 #include "gateway/admin/devices/admin_devices.h"
+#include "gateway/admin/devices/admin_rollouts.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/pattern_warnings.h"
@@ -71,14 +73,13 @@ static int spread(struct request *r, const char *group,
     return rc;
 }
 
-/* Returns ERR_PRECONDITION if the group no longer has the policy of @old. */
-static int change_group(struct request *r, const struct meta_device_group *old,
-                        const struct device_change *change, struct err *err)
+/* Empty @defaults stay as they are. */
+static int save_group(struct request *r, const struct meta_device_group *old,
+                      const char *policy, const struct buf *defaults,
+                      struct err *err)
 {
-    char *policy = change->patch != NULL
-                       ? json_merge(old->policy, change->patch)
-                       : mem_strdup(change->own);
     const struct command_device_group g = {.name = bytes_of(old->name),
+                                           .defaults = bytes_of_buf(defaults),
                                            .policy = bytes_of(policy)};
     int rc = device_policy_check(policy, strlen(policy), err);
 
@@ -86,14 +87,37 @@ static int change_group(struct request *r, const struct meta_device_group *old,
         rc = device_policy_check_members(r, old->name, policy, err);
     }
     if (rc != 0) {
-        free(policy);
         return rc;
     }
-    COMMAND(&r->command, DEVICE_GROUP_POLICY_IF, .group = g,
-            .read = REVISION_OF(bytes_of(old->policy), {}).bytes,
+    if (defaults->len > 0) {
+        COMMAND(
+            &r->command, DEVICE_GROUP_BOTH_IF, .group = g,
+            .read = REVISION_OF(bytes_of(old->defaults), bytes_of(old->policy))
+                        .bytes,
             .time_ms = r->time_ms);
+    } else {
+        COMMAND(&r->command, DEVICE_GROUP_POLICY_IF, .group = g,
+                .read = REVISION_OF(bytes_of(old->policy), {}).bytes,
+                .time_ms = r->time_ms);
+    }
     rc = request_propose_wait(r, NULL, err);
     buf_clear(&r->command);
+    return rc;
+}
+
+/* Returns ERR_PRECONDITION if the group no longer has the policy of @old. */
+static int change_group(struct request *r, const struct meta_device_group *old,
+                        const struct device_change *change, struct err *err)
+{
+    char *policy = change->patch != NULL
+                       ? json_merge(old->policy, change->patch)
+                       : mem_strdup(change->own);
+    [[gnu::cleanup(buf_free)]] struct buf defaults = {};
+    int rc = admin_rollout_policy(r, old, &policy, &defaults, err);
+
+    if (rc == 0) {
+        rc = save_group(r, old, policy, &defaults, err);
+    }
     if (rc == 0) {
         char *owner = mem_printf("the group %s", old->name);
 

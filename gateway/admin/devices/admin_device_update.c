@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/admin_devices.h"
+#include "gateway/admin/devices/admin_rollouts.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/http/admin_input.h"
@@ -17,6 +18,7 @@
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
+#include "store/devices/rollouts.h"
 #include "store/store.h"
 
 #define NAMED_MAX 20 /* fill a terminal */
@@ -26,11 +28,13 @@
 /* Counts of the group's devices that take updates for the offer's processor. */
 struct progress {
     struct device_offer offer;
+    struct rollout rollout;
     uint64_t devices, selected, updated, failed;
 };
 
-struct rollout {
+struct census {
     const char *group;
+    uint64_t now_ms;
     struct progress offers[RELEASE_ARCHS];
     size_t offer_count;
     uint64_t unreached; /* devices that none of the offers can reach */
@@ -40,18 +44,16 @@ struct rollout {
     } named[NAMED_MAX]; /* the first of those */
 };
 
-static void count_progress(struct progress *p, const char *device,
-                           const struct json_node *report)
+static void count_progress(struct progress *p, const struct rollout_device *d,
+                           uint64_t now_ms)
 {
-    const char *offered = p->offer.release.version;
+    enum rollout_state state =
+        rollout_standing_of(&p->rollout, d, now_ms).state;
 
     p->devices++;
-    p->selected += release_is_in_share(device, p->offer.share);
-    p->updated +=
-        !release_is_newer(offered, json_text_or(report, "version", "")) &&
-        !json_is_text(report, "update", "trial");
-    p->failed += json_is_text(report, "update", "failed") &&
-                 json_is_text(report, "update_version", offered);
+    p->selected += release_is_in_share(d->name, p->offer.share);
+    p->updated += state == ROLLOUT_CURRENT;
+    p->failed += state == ROLLOUT_FAILED;
 }
 
 static const char *why_unreached(const struct json_node *report)
@@ -62,23 +64,24 @@ static const char *why_unreached(const struct json_node *report)
                : "no release is offered for its processor";
 }
 
-static void count_device(struct rollout *all, const char *device,
-                         const struct json_node *report)
+static void count_device(struct census *all, const struct rollout_device *d)
 {
+    const struct json_node *report = d->report;
+
     for (size_t i = 0; i < all->offer_count; i++) {
         if (json_is_text(report, "arch", all->offers[i].offer.release.arch)) {
-            count_progress(&all->offers[i], device, report);
+            count_progress(&all->offers[i], d, all->now_ms);
             return;
         }
     }
     if (all->unreached < NAMED_MAX) {
-        strcpy(all->named[all->unreached].name, device);
+        strcpy(all->named[all->unreached].name, d->name);
         all->named[all->unreached].reason = why_unreached(report);
     }
     all->unreached++;
 }
 
-static int count_devices(struct meta *m, struct rollout *all, struct err *err)
+static int count_devices(struct meta *m, struct census *all, struct err *err)
 {
     struct device_walk walk = device_walk(m, err);
     const struct meta_device *d;
@@ -86,9 +89,11 @@ static int count_devices(struct meta *m, struct rollout *all, struct err *err)
     while ((d = device_walk_next(&walk)) != NULL) {
         if (d->state == META_DEVICE_ENROLLED &&
             device_setting_is(d, "group", all->group)) {
-            struct json_tree *report = json_tree_of(d->report);
-            count_device(all, d->name, json_tree_root(report));
-            json_tree_free(report);
+            struct rollout_member member;
+
+            rollout_member_read(d, &member);
+            count_device(all, &member.device);
+            rollout_member_free(&member);
         }
     }
     return device_walk_close(&walk);
@@ -102,6 +107,7 @@ static void put_progress(const struct progress *p, struct json_writer *w)
     json_write_text(w, "bucket", p->offer.bucket);
     json_write_text(w, "key", p->offer.key);
     json_write_u64(w, "share", p->offer.share);
+    json_write_u64(w, "halted_ms", p->rollout.halted_ms);
     json_write_u64(w, "devices", p->devices);
     json_write_u64(w, "selected", p->selected);
     json_write_u64(w, "updated", p->updated);
@@ -109,7 +115,7 @@ static void put_progress(const struct progress *p, struct json_writer *w)
     json_write_end(w);
 }
 
-static void put_rollout(const struct rollout *all, struct json_writer *w)
+static void put_rollout(const struct census *all, struct json_writer *w)
 {
     json_write_array(w, "updates");
     for (size_t i = 0; i < all->offer_count; i++) {
@@ -130,13 +136,17 @@ static void put_rollout(const struct rollout *all, struct json_writer *w)
 int admin_device_updates(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
-    struct rollout all = {.group = group.name};
+    struct census all = {.group = group.name, .now_ms = r->time_ms};
     int rc = admin_device_group_find(r, admin_param(r, "name"), &group, err);
+    struct json_tree *defaults = json_tree_of(group.defaults);
 
     for (size_t i = 0; i < RELEASE_ARCHS && rc == 0; i++) {
+        struct progress *p = &all.offers[all.offer_count];
+
         all.offer_count +=
-            device_offer_read(group.defaults, release_archs[i],
-                              &all.offers[all.offer_count].offer);
+            rollout_read(json_tree_root(defaults), release_archs[i],
+                         &p->rollout) &&
+            device_offer_read(group.defaults, release_archs[i], &p->offer);
     }
     if (all.offer_count > 0) {
         rc = count_devices(r->store->meta, &all, err);
@@ -145,11 +155,28 @@ int admin_device_updates(struct request *r, struct err *err)
     for (size_t i = 0; i < all.offer_count; i++) {
         device_offer_free(&all.offers[i].offer);
     }
+    json_tree_free(defaults);
     meta_device_group_free(&group);
     return admin_device_error(r, rc, err);
 }
 
 /* ---- changing ---- */
+
+int admin_device_group_validate_size(const struct buf *defaults,
+                                     struct err *err)
+{
+    /* A halt must always find room for its time. */
+    const size_t most = META_DEVICE_SETTINGS_MAX - ROLLOUTS_MAX * 16;
+
+    if (defaults->len > most) {
+        return err_set(err, ERR_LIMIT,
+                       "the device group's settings would exceed %zu bytes; "
+                       "shorten its prefix or the object keys of its releases "
+                       "and parcels",
+                       most);
+    }
+    return 0;
+}
 
 int admin_device_group_replace(struct request *r, const char *name,
                                const char *old, const struct buf *defaults,
@@ -160,12 +187,8 @@ int admin_device_group_replace(struct request *r, const char *name,
         .defaults = bytes_of((const char *)defaults->data)};
     int rc;
 
-    if (defaults->len > META_DEVICE_SETTINGS_MAX) {
-        return err_set(err, ERR_LIMIT,
-                       "the device group's settings would exceed %d bytes; "
-                       "shorten its prefix or the object keys of its releases "
-                       "and parcels",
-                       META_DEVICE_SETTINGS_MAX);
+    if (admin_device_group_validate_size(defaults, err) != 0) {
+        return ERR_LIMIT;
     }
     if (old != NULL) {
         COMMAND(&r->command, DEVICE_GROUP_IF, .group = g,
@@ -194,6 +217,12 @@ static int change_offer(struct request *r, const char *name,
         rc = meta_device_group_get(r->store->meta, name, &old, err);
         if (rc == 0) {
             device_offers_put(old.defaults, old.defaults, offer, &defaults);
+        }
+        if (rc == 0 && offer->share > 0) {
+            rc = admin_rollout_step(r, old.defaults, offer->release.arch,
+                                    &defaults, err);
+        }
+        if (rc == 0) {
             rc = admin_device_group_replace(r, name, old.defaults, &defaults,
                                             err);
         }

@@ -37,6 +37,9 @@ void admin_device_code_json(struct json_writer *w, const char *name,
                             const struct pki_token *code, uint64_t expires_ms,
                             bool enrolled);
 
+/* Returns ERR_LIMIT unless a group can have these @defaults. */
+[[nodiscard]] int admin_device_group_validate_size(const struct buf *defaults,
+                                                   struct err *err);
 /* Replaces the defaults @old of the group @name, or creates it if @old is NULL.
  * Returns ERR_PRECONDITION if the group has changed since @old was read. */
 int admin_device_group_replace(struct request *r, const char *name,

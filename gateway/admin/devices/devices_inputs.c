@@ -1,6 +1,7 @@
 /* What the routes of this room take (gateway/http/admin_row.h). */
 #include "fleet/keep_orders.h"
 #include "fleet/periods.h"
+#include "fleet/rollout.h"
 #include "gateway/http/admin_row.h"
 
 /* clang-format off */
@@ -15,6 +16,12 @@ constexpr uint64_t HOUR_MS = 3'600'000;
 #define CODE_EXPIRES                                         \
     IN_NUMBER("expires_ms", "How long the code is valid", 1, \
               365 * 24 * HOUR_MS, .otherwise = HOUR_MS)
+
+#define TOLERATE                                                              \
+    IN_NUMBER("tolerate",                                                     \
+              "The rollout halts if a higher percentage of the devices that " \
+              "it has reached fail or fall silent",                           \
+              0, 100, .otherwise = ROLLOUT_TOLERATE, .with = "share")
 
 /* The members of gateway/edge/device_terms.h. */
 #define TERMS(...)                                                             \
@@ -83,7 +90,12 @@ ADMIN_INPUTS(AdminDevicePolicy,
     PARAMS(
         IN_TEXT("name", "Give one of name, group and all"),
         IN_TEXT("group", ""),
-        IN_BOOLEAN("all", "", .needs_value = true)),
+        IN_BOOLEAN("all", "", .needs_value = true),
+        IN_NUMBER("share",
+            "Roll the policy out to this percentage of the group. With an "
+            "empty patch it is the present one, which 0 withdraws", 0, 100,
+            .with = "group"),
+        TOLERATE),
     .document =
         "The whole policy, or {\"merge\": PATCH} with a JSON Merge Patch "
         "(RFC 7396) of it");
@@ -134,6 +146,7 @@ ADMIN_INPUTS(AdminDeviceGroupCode,
             "appends their key to the code", .needs_value = true),
         CODE_EXPIRES));
 
+ADMIN_INPUTS(AdminDeviceRollouts, PARAMS(NAME));
 ADMIN_INPUTS(AdminDeviceUpdates, PARAMS(NAME));
 
 ADMIN_INPUTS(AdminDeviceUpdatePut,
@@ -142,6 +155,7 @@ ADMIN_INPUTS(AdminDeviceUpdatePut,
         IN_NUMBER("share",
             "Percent. 0 withdraws the offer for the release's processor, or "
             "without bucket and key all offers", 0, 100, .required = true),
+        TOLERATE,
         IN_TEXT("bucket", ""),
         IN_TEXT("key", "")));
 
@@ -156,6 +170,7 @@ ADMIN_INPUTS(AdminDeviceParcelPut,
     PARAMS(
         NAME,
         IN_NUMBER("share", "Percent", 0, 100, .required = true),
+        TOLERATE,
         IN_TEXT("sha256",
             "Of the parcel. Without it, the newest offer is repeated"),
         IN_TEXT("bucket", "", .with = "sha256"),

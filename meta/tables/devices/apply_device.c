@@ -429,6 +429,12 @@ int apply_device_group_policy_if(struct step *s,
     return apply_device_group_if(s, c);
 }
 
+int apply_device_group_both_if(struct step *s,
+                               const struct command_device_group_if *c)
+{
+    return apply_device_group_if(s, c);
+}
+
 int apply_device_group_remove(struct step *s,
                               const struct command_device_group_remove *c)
 {

@@ -140,7 +140,8 @@ FIELD_LIST(device_group_put, FIELD_STRUCT(group, device_group),
 /* Like DEVICE_GROUP_PUT, but only if @read is the revision of the group's
  * defaults and an empty text. Fails with ERR_PRECONDITION if they have changed,
  * and with ERR_NOT_FOUND if there is no such group. DEVICE_GROUP_POLICY_IF does
- * the same with the group's policy. */
+ * the same with the group's policy, and DEVICE_GROUP_BOTH_IF with the revision
+ * of its defaults and its policy. */
 struct command_device_group_if {
     const uint8_t *read;
     struct command_device_group group;

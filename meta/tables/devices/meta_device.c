@@ -294,6 +294,15 @@ int meta_device_groups(struct meta *m, struct meta_device_group **out,
     return QUERY_ROWS(q, group_row, group_drop, out, count);
 }
 
+int meta_device_groups_local(struct meta *m, struct meta_device_group **out,
+                             size_t *count, struct err *err)
+{
+    struct query q =
+        meta_query_as(m, READ_LOCAL, err, SQL(GROUPS " ORDER BY name"));
+
+    return QUERY_ROWS(q, group_row, group_drop, out, count);
+}
+
 /* ---- deliveries ---- */
 
 /* 0: none is known, or it has ended. */

@@ -115,6 +115,9 @@ int meta_device_group_by_code(struct meta *m,
 /* Lists all groups in name order. Free each element, then the array. */
 int meta_device_groups(struct meta *m, struct meta_device_group **out,
                        size_t *count, struct err *err);
+[[nodiscard]] int meta_device_groups_local(struct meta *m,
+                                           struct meta_device_group **out,
+                                           size_t *count, struct err *err);
 void meta_device_group_free(struct meta_device_group *g);
 
 /* Totals over all enrolled devices, from the local copy. */

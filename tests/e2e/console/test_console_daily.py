@@ -220,7 +220,8 @@ def test_the_audit_log_says_who_did_what(page, store):
                 .map((user) => actor({ user }, "KEY").join(" "))]));""")
     # These are logged under the name of the command of which they are a variant.
     assert audited - set(known) == {"DEVICE_PUT_IF", "DEVICE_GROUP_IF", "USER_REMOVE_IF",
-                                    "REMOTE_PUT_CA", "DEVICE_GROUP_POLICY_IF", "ERASE_REQUEST"}
+                                    "REMOTE_PUT_CA", "DEVICE_GROUP_POLICY_IF", "DEVICE_GROUP_BOTH_IF",
+                                    "ERASE_REQUEST"}
     assert people == ["ada through corp", "bob user of shop", "ci role of root", "cam device"]
 
 

@@ -230,7 +230,7 @@ def test_a_retired_recipient_does_not_come_back_unasked(owner, tmp_path):
         send(s, "g", *files, "--store", "s3://releases/", "--recipient", retired)
         s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"), *ca)
         send(s, "g", *files, "--recipient", present)
-        link_ends.restore(s, tmp_path / "backup", *ca)
+        link_ends.restore(s, tmp_path / "backup", *ca, how=["--revive-users"])
         assert send(s, "g", "--share", "100")["parcel"]["restored"]
         assert "--recipient is required, because the catalogue was restored" in refusal(s, "g", *files)
         send(s, "g", *files, "--recipient", present)

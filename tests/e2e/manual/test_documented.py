@@ -156,7 +156,9 @@ def test_edge(machines, serve):
     m.sh("mkdir models; echo 1 > models/detector.onnx")
     shown = [m.run("PARCELS.md", command, {"age1...": recipient})
              for command in docs.commands["PARCELS.md"]]
-    assert "10%" in shown[0] and "detector.onnx" in shown[-1]
+    assert "10%" in shown[0] and "detector.onnx" in shown[-1] and "watch = cam" in shown[-1]
+    shown = [m.run("ROLLOUTS.md", command) for command in docs.commands["ROLLOUTS.md"]]
+    assert re.search("policy +done +10%", shown[1]) and "100%" in shown[2] and "policy" not in shown[3]
     m.sh("godwit edge enroll sold --group cams > code; "
          "godwit-edge-real enroll --data sold $(grep -o -- '--gateway [^ ]*' code) --code $(tail -1 code)")
     sold = m.background("godwit-edge-real run --data sold --update-key " + signer)

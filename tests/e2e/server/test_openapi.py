@@ -200,6 +200,7 @@ ASKED = [  # in this order; what is made is then shown
     ("POST", "devices/groups/updates", "name=cams&share=0", None),
     ("GET", "devices/groups/updates", "name=cams", None),
     ("GET", "devices/groups/parcels", "name=cams", None),
+    ("GET", "devices/groups/rollouts", "name=cams", None),
     ("POST", "devices/move", "name=dev1", None),
     ("GET", "devices/groups", "", None),
     ("DELETE", "devices/groups", "name=cams", None),

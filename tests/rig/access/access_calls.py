@@ -655,7 +655,7 @@ ADMIN = ["Status"] + ["Admin" + name for name in """
     PolicyRemove Subject Apply
     Erasures Erase EraseCancel EraseReceipt Devices DevicePut DeviceRemove
     DeviceRevoke DevicePolicy DeviceMove DeviceHandover DeviceGroups DeviceGroupPut DeviceGroupRemove
-    DeviceGroupCode DeviceUpdates DeviceUpdatePut DeviceParcels DeviceParcelPut
+    DeviceGroupCode DeviceUpdates DeviceUpdatePut DeviceParcels DeviceParcelPut DeviceRollouts
     Fetch Fetches FetchCancel Kept""".split()]
 
 

@@ -66,7 +66,17 @@ static void a_report_comes_back_as_it_was_sent(void **state)
 {
     static const char *const reports[] = {
         "{}", "{\"a\":{}}", "{\"godwit_habit\":{\"gap_ms\":9},\"b\":1}"};
-    const struct habit habit = {1, 2, 3, 4, 5, 6, 7, 8, 9, "0.4.0"};
+    const struct habit habit = {1,
+                                2,
+                                3,
+                                4,
+                                5,
+                                6,
+                                7,
+                                8,
+                                9,
+                                "0.4.0",
+                                {{10, 11, true}, {}, {12, 13, false}}};
 
     (void)state;
     for (size_t i = 0; i < sizeof reports / sizeof reports[0]; i++) {
@@ -74,7 +84,11 @@ static void a_report_comes_back_as_it_was_sent(void **state)
         struct habit read;
         habit_put(&habit, reports[i], strlen(reports[i]), &stored);
         habit_read((char *)stored.data, &read);
-        assert_memory_equal(&read, &habit, sizeof habit);
+        assert_memory_equal(&read, &habit, offsetof(struct habit, told));
+        for (size_t k = 0; k < HABIT_OFFERS; k++) { /* without the padding */
+            assert_memory_equal(&read.told[k], &habit.told[k],
+                                offsetof(struct habit_told, had_trouble) + 1);
+        }
         habit_strip((char *)stored.data, &back);
         assert_string_equal((char *)back.data, reports[i]);
         buf_free(&stored);

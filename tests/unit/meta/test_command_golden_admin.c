@@ -684,6 +684,12 @@ static void the_samples_are_those_of_the_golden_file(void **state)
             .time_ms = TIME);
     command_add_more(out, 0, &(struct command_more){.default_lock = true});
     sample();
+    COMMAND(out, DEVICE_GROUP_BOTH_IF,
+            .group = {.name = BYTES("name"),
+                      .defaults = BYTES("defaults"),
+                      .policy = BYTES("policy")},
+            .read = (const uint8_t[META_FINGERPRINT]){1}, .time_ms = TIME);
+    sample();
     assert_samples(GOLDEN);
 }
 

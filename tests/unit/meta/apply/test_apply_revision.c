@@ -111,6 +111,16 @@ static void group_policy(struct buf *out, unsigned read, unsigned value)
             .read = REVISION_OF(VALUE(read), {}).bytes);
 }
 
+static void group_both(struct buf *out, unsigned read, unsigned value)
+{
+    COMMAND(
+        out, DEVICE_GROUP_BOTH_IF,
+        .group = {.name = NAME,
+                  .defaults = VALUE(value),
+                  .policy = VALUE(value)},
+        .read = REVISION_OF(read > 0 ? VALUE(read) : NAME, VALUE(read)).bytes);
+}
+
 static void target(struct buf *out, unsigned read, unsigned value)
 {
     const struct meta_event_target old = {
@@ -247,12 +257,12 @@ static void only_a_writer_that_has_read_the_present_record_wins(void **)
         #f, f   \
     }
     static const struct kind kinds[] = {
-        KIND(setting),      KIND(record), KIND(user),
-        KIND(group),        KIND(key),    KIND(account),
-        KIND(class),        KIND(device), KIND(group_defaults),
-        KIND(group_policy), KIND(target), KIND(follow),
-        KIND(remote),       KIND(marks),  KIND(audit),
-        KIND(part)};
+        KIND(setting),      KIND(record),     KIND(user),
+        KIND(group),        KIND(key),        KIND(account),
+        KIND(class),        KIND(device),     KIND(group_defaults),
+        KIND(group_policy), KIND(group_both), KIND(target),
+        KIND(follow),       KIND(remote),     KIND(marks),
+        KIND(audit),        KIND(part)};
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         for (unsigned seed = 1; seed <= SEEDS; seed++) {
