@@ -649,6 +649,11 @@ def bench_fetch():
     of_listening.latency(Result("fetch", "From a request to a kept clip"), ROUNDS)
 
 
+def bench_rollout():
+    import of_rollout
+    of_rollout.measure(Result("rollout", "A policy that is rolled out to a fleet", rounds=1))
+
+
 def bench_listening():
     import of_listening
     of_listening.traffic(Result("listening", "The traffic of a device that listens and keeps", rounds=1))
@@ -766,7 +771,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large, "pu
            "failures": bench_failures, "rebalancing": bench_rebalancing,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
            "bundles": bench_bundles, "erasure": bench_erasure,
-           "links": bench_links, "fleet": bench_fleet,
+           "links": bench_links, "fleet": bench_fleet, "rollout": bench_rollout,
            "fetch": bench_fetch, "listening": bench_listening, "listeners": bench_listeners,
            "live": bench_live, "unfollowed": bench_unfollowed,
            "moves": bench_moves, "copies": bench_copies, "ceilings": bench_ceilings,

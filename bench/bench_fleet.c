@@ -12,6 +12,8 @@
  *     listen    tell the holdings, and begin to poll for orders
  *     idle N    go on polling for N seconds
  *     obey      go on until each has had a request, and reported it finished
+ *     report N  report once within N seconds, and take a policy that is new
+ *     refuse N  the same, but refuse that policy
  *     hour H N  the first N deliver the readings that they gathered H hours ago
  *     stream N  for N seconds, take a reading every ten, and send it live
  *
@@ -78,6 +80,10 @@ struct device {
     bool report_due;
     struct buf out, in;
 
+    uint64_t policy,
+        refused; /* the versions that it follows, and has refused */
+    bool settings_due;
+
     bool listens, state_due;
     bool awaited;              /* it counts in fleet.busy */
     char tag[65], request[17]; /* of its orders; the id that it has to report */
@@ -101,6 +107,7 @@ static struct {
     struct device *devices;
     size_t count, busy;
     bool streams;
+    enum { IGNORES, TAKES, REFUSES } policies;
     size_t joined; /* the first so many have been told to listen */
     struct {
         unsigned long handshakes, stored, repeated, refusals, failures, polls,
@@ -319,9 +326,17 @@ static void put_report(struct device *d)
                "\"delivered\":%llu,\"repeated\":0,\"refused\":0,\"shed\":0,"
                "\"damaged\":0,\"flash_bytes\":1048576,\"rejected\":0,"
                "\"unredacted\":0,\"skew_ms\":12,\"time_ms\":%llu,"
-               "\"set_aside_objects\":0,\"data_month\":1048576}",
+               "\"set_aside_objects\":0,\"data_month\":1048576",
                (unsigned long long)d->sequence,
                (unsigned long long)clock_real_ms());
+    if (d->policy != 0) {
+        buf_printf(&body, ",\"policy_version\":%s", DECIMAL(d->policy));
+    }
+    if (d->refused > d->policy) {
+        buf_printf(&body, ",\"policy_error\":\"policy %s refused: no\"",
+                   DECIMAL(d->refused));
+    }
+    buf_char(&body, '}');
     put_request(&d->out, "report", &body);
     buf_free(&body);
 }
@@ -371,6 +386,9 @@ static void begin(struct device *d)
         put_state(d);
     } else if (d->listens) {
         put_poll(d);
+    } else if (d->settings_due) {
+        buf_str(&d->out,
+                "GET /-/edge/v1/settings HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
     } else {
         put_report(d);
     }
@@ -464,6 +482,32 @@ static void take_as_listener(struct device *d, int status, const char *body)
     begin(d);
 }
 
+/* The answer to a report names a policy, and that to a request has it. */
+static void take_policy(struct device *d, int status, const char *head,
+                        const char *body)
+{
+    CHECK(status == (d->settings_due ? 200 : 204));
+    if (d->settings_due) {
+        struct json_tree *settings = json_tree_of(body);
+
+        *(fleet.policies == TAKES ? &d->policy : &d->refused) =
+            json_u64_or(json_tree_root(settings), "policy.version", 0);
+        json_tree_free(settings);
+        d->settings_due = false;
+    } else {
+        const char *field = strcasestr(head, "\r\nx-godwit-policy:");
+        uint64_t version = field != nullptr
+                               ? strtoull(strchr(field, ':') + 1, nullptr, 10)
+                               : 0;
+
+        d->report_due = d->settings_due =
+            version > d->policy && version > d->refused;
+    }
+    d->failures = 0;
+    fleet.seen.delivered_us = clock_mono_us();
+    begin(d);
+}
+
 /* Acts on the answer, if all of it has come. */
 static void take_answer(struct device *d)
 {
@@ -489,6 +533,10 @@ static void take_answer(struct device *d)
     d->servers_down = 0;
     if (d->listens) {
         take_as_listener(d, status, end + 4);
+        return;
+    }
+    if (fleet.policies != IGNORES) {
+        take_policy(d, status, head, end + 4);
         return;
     }
     if (d->piece.len > 0) {
@@ -623,13 +671,13 @@ static void run(uint64_t for_ms)
         fleet.seen.pieces);
 }
 
-static void deliver(void)
+static void deliver(uint64_t spread_ms)
 {
     take_events(0); /* of connections that a server has closed */
     for (size_t i = 0; i < fleet.count; i++) {
         struct device *d = &fleet.devices[i];
         d->report_due = d->report_due || d->batch.len == 0;
-        enter(d, PAUSED, 0);
+        enter(d, PAUSED, spread_ms * i / fleet.count);
     }
     fleet.busy = fleet.count;
     run(0);
@@ -688,7 +736,13 @@ static void obey(const char *order)
         return;
     }
     if (text_starts(order, "deliver")) {
-        deliver();
+        deliver(0);
+        return;
+    }
+    if (text_starts(order, "report ") || text_starts(order, "refuse ")) {
+        fleet.policies = text_starts(order, "report ") ? TAKES : REFUSES;
+        deliver(1000 * strtoull(strchr(order, ' '), nullptr, 10));
+        fleet.policies = IGNORES;
         return;
     }
     if (text_starts(order, "listen") || text_starts(order, "obey")) {

@@ -5,7 +5,7 @@
 # NAME: codec small large put-sizes put-sizes-limited memory listing parts cluster compression
 # encryption seal audit cores bundles erasure links moves copies peers peers-plain
 # peers-costs peers-cluster ceilings growth readings proxy python sync hardening fleet
-# fetch listening listeners live unfollowed failures rebalancing proof level;
+# rollout fetch listening listeners live unfollowed failures rebalancing proof level;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
 # Each replaces its section in bench/results. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load and others) are built by `make bench`.
@@ -24,7 +24,7 @@
 # and BENCH_LARGE_MIB (2048) of large ones.
 # proxy and python need ffmpeg, and take BENCH_LARGE_MIB as the size of their video. python needs Python 3.15.
 # fleet needs root for its MinIO, and 12,000 open files. BENCH_DEVICES ("1000 10000") has
-# the sizes of its fleets, and listeners takes the last. listening simulates BENCH_HOURS (36).
+# the sizes of its fleets, and listeners and rollout take the last. listening simulates BENCH_HOURS (36).
 # live needs Mosquitto, and takes BENCH_DEVICES (2000) and BENCH_SECONDS (60). unfollowed simulates BENCH_HOURS (6).
 # failures needs root and nftables, and lets each failure last for 15 seconds by default.
 # rebalancing needs root and tc. It moves the shards of BENCH_OBJECTS (512) objects of 4 MiB.
