@@ -478,10 +478,8 @@ static bool is_as_compared(const struct change *c,
 
 /* A request that has come since the comparison is later than the item, even if
  * it has changed only the stamp. */
-static int put_setting(struct change *c, const struct meta_bucket *bucket,
-                       enum meta_config_kind kind)
+static int refuse_outdated(struct change *c, const struct meta_config *now)
 {
-    const struct meta_config *now = &bucket->config[kind];
     bool is_outdated;
     int rc = meta_site_is_later(c->store->meta, c->item, &is_outdated, c->err);
 
@@ -492,10 +490,7 @@ static int put_setting(struct change *c, const struct meta_bucket *bucket,
         return err_set(c->err, ERR_BUSY,
                        "the setting has just been changed again");
     }
-    COMMAND(&c->command, BUCKET_CONFIG, .bucket = bytes_of(bucket->name),
-            .kind = kind, .value = bytes_at(c->bytes, c->len));
-    command_config_replaces(&c->command, bytes_at(now->value, now->len));
-    return run(c);
+    return 0;
 }
 
 static int apply_setting(struct change *c)
@@ -517,7 +512,13 @@ static int apply_setting(struct change *c)
         rc = site_keep_versions(c->store, &bucket, c->err);
     }
     if (rc == 0) {
-        rc = put_setting(c, &bucket, (enum meta_config_kind)kind);
+        rc = refuse_outdated(c, &bucket.config[kind]);
+    }
+    if (rc == 0) {
+        command_config_rewrite(&c->command, &bucket,
+                               (enum meta_config_kind)kind,
+                               bytes_at(c->bytes, c->len));
+        rc = run(c);
     }
     meta_bucket_free(&bucket);
     return rc;
@@ -532,7 +533,10 @@ static int apply_rules(struct change *c)
         rc = read_bucket(c, &bucket);
     }
     if (rc == 0) {
-        rc = site_rules_apply(c->store, bucket.name, c->item, c->err);
+        rc = refuse_outdated(c, &bucket.config[META_CONFIG_STORE_POLICY]);
+    }
+    if (rc == 0) {
+        rc = site_rules_apply(c->store, &bucket, c->item, c->err);
     }
     meta_bucket_free(&bucket);
     return rc;

@@ -13,6 +13,7 @@
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/buckets/command_record.h"
 #include "policy/kept_locks.h"
 #include "policy/store_policy.h"
 #include "store/objects/bucket_rules.h"
@@ -236,23 +237,25 @@ static int prepare(struct store *store, const struct buf *text, struct err *err)
     return rc;
 }
 
-int site_rules_apply(struct store *store, const char *bucket,
+int site_rules_apply(struct store *store, const struct meta_bucket *bucket,
                      const struct site_item *item, struct err *err)
 {
+    const struct meta_config *read = &bucket->config[META_CONFIG_STORE_POLICY];
     struct buf text = {0}, command = {0};
-    int rc = recode_keep_wanted(store, bucket, err);
+    int rc = recode_keep_wanted(store, bucket->name, err);
 
     buf_str(&text, site_text(item));
     if (rc == 0 && text.len > 0) {
         rc = prepare(store, &text, err);
     }
     if (rc == 0) {
-        COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
+        COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(bucket->name),
                 .kind = META_CONFIG_STORE_POLICY, .value = bytes_of_buf(&text));
         command_add_more(&command, 0,
                          &(struct command_more){.keeps_link = true});
+        command_config_replaces(&command, bytes_at(read->value, read->len));
         rc = site_propose(store, &command, err);
-        bucket_rules_forget(store, bucket);
+        bucket_rules_forget(store, bucket->name);
     }
     buf_free(&text);
     return rc;

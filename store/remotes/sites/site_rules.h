@@ -47,8 +47,9 @@ int site_rules_join(const struct site_state *here, struct s3_client *client,
 
 /* ---- this site ---- */
 
-/* Gives @bucket the rules @item. */
-int site_rules_apply(struct store *store, const char *bucket,
+/* Gives @bucket the rules @item. Returns ERR_PRECONDITION if its rules have
+ * changed since it was read. */
+int site_rules_apply(struct store *store, const struct meta_bucket *bucket,
                      const struct site_item *item, struct err *err);
 /* Raises or clears the alarms about rules. @s is NULL outside a group.
  * @obstacle is NULL, or says why site_upgrade cannot merge them. */
