@@ -37,7 +37,8 @@ static const struct config_row table[] = {
              "join: the file with the secret key for --access-key. By default "
              "the command prompts for it."),
     CLI_ROW(struct options, "remote-region", STRING, region, "us-east-1", 0, 0,
-            "NAME", "join: the region of the other cluster."),
+            "NAME",
+            "join: the region of the other cluster, if that names none."),
     CLI_TEXT("own-url", own_url, "URL",
              "join: the URL at which the other sites reach this cluster. "
              "Default: the endpoint that this command uses."),

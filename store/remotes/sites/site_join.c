@@ -13,6 +13,7 @@
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
+#include "client/s3_trial.h"
 #include "crypto/tls/ca_bundle.h"
 #include "meta/meta.h"
 #include "meta/tables/replication/command_site.h"
@@ -296,6 +297,7 @@ struct joining {
     struct site_join asked;
     struct s3_client *client;
     char *cluster; /* the other one's id */
+    char region[S3_REGION_SIZE];
     struct site_state here;
     struct site_items there;
     struct site_items first;   /* to be stored; plan ends it with this site */
@@ -305,12 +307,32 @@ struct joining {
     struct json_writer *answer;
 };
 
+/* The region that the other cluster names replaces the given one. */
+static int connect_in_region(struct joining *j, struct err *err)
+{
+    struct s3_client *trial = nullptr;
+    int rc =
+        open_client(j->store, &j->asked, REMOTE_CA_OPTION, ASK_MS, &trial, err);
+
+    if (rc == 0) {
+        rc = s3_trial_region(trial, j->region, err);
+    }
+    s3_client_free(trial);
+    if (rc != 0) {
+        return rc;
+    }
+    if (j->region[0] != '\0') {
+        j->asked.region = j->region;
+    }
+    return open_client(j->store, &j->asked, REMOTE_CA_OPTION, JOIN_MS,
+                       &j->client, err);
+}
+
 static int fetch(struct joining *j, struct err *err)
 {
     char own[SITE_CLUSTER_TEXT];
     struct buf body = {0};
-    int rc = open_client(j->store, &j->asked, REMOTE_CA_OPTION, JOIN_MS,
-                         &j->client, err);
+    int rc = connect_in_region(j, err);
 
     site_own_cluster(j->store, own);
     if (rc == 0) {

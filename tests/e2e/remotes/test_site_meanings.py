@@ -3,6 +3,7 @@ ends there too.
 
 Method: two new stores with different roots for each test.
 """
+import contextlib
 import json
 import struct
 from concurrent.futures import ThreadPoolExecutor
@@ -276,3 +277,40 @@ def test_an_arriving_setting_never_replaces_a_later_one(sites):
             assert raw.request("GET", names[30], query=query).body == later
             assert raw.request("GET", names[31], query=query).status == 404
     synced.result()
+
+
+def test_arriving_rules_never_replace_later_ones(sites):
+    """The later ones are applied while the site works through the buckets before theirs."""
+    def apply(site, name, rule):
+        site.admin("POST", "policy", body={"version": 1, "bucket": name, "rules": [rule]})
+
+    def rules(site, name):
+        return (site.admin("GET", "policy", {"bucket": name})["policy"] or {}).get("rules")
+
+    a, b = sites
+    names = [f"bucket-{n:02}" for n in range(40)]
+    for name in names:
+        a.s3.create_bucket(Bucket=name)
+    b.join(a)
+    wait_until_synced(a, b)
+    b.cli("job", "pause", "sites")
+    for name in names:
+        apply(a, name, {"name": "earlier", "retention": {"maximum": "1y"}})
+    eventually(lambda: b.server.raw().request("GET", path="/-/site/items", query={"stored": "true"}).body.count(b"earlier") == len(names))
+    b.cli("job", "resume", "sites")
+    eventually(lambda: rules(b, names[0]), every=0)
+    later = {"name": "later", "privacy": {"sealing": "cluster"}}
+    apply(b, names[-1], later)
+    with ThreadPoolExecutor(1) as pool:
+        synced = pool.submit(wait_until_synced, a, b)
+        while not synced.done():
+            assert rules(b, names[-1]) == [later]
+    synced.result()
+    assert rules(a, names[-1]) == rules(b, names[-1]) == [later]
+
+
+def test_a_join_takes_the_region_that_the_other_site_names(make_server):
+    a, b = Site(make_server("--region", "eu-west-1")), Site(make_server())
+    with contextlib.closing(a.line), contextlib.closing(b.line):
+        b.join(a)
+        eventually(lambda: [remote["region"] for remote in b.admin("GET", "remotes")["remotes"]] == ["eu-west-1"])
