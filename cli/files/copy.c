@@ -60,7 +60,10 @@ struct upload_options copy_upload_options(const struct copy *c,
         .endpoint = c->to.store->endpoint,
         .parallel = parallel,
         .part_bytes = c->o->part_bytes,
-        .multipart_min = c->o->multipart_min,
+        /* rclone empties a file before it writes it, and so would destroy a
+         * source that is its own target. It writes parts only once it has them
+         * all. */
+        .multipart_min = c->naming == NAMING_OPAQUE ? 1 : c->o->multipart_min,
         .content_type = c->o->content_type,
         .headers = c->o->about->headers,
         .header_count = c->o->about->count,
@@ -372,9 +375,11 @@ static int remove_object(const struct copy *c, struct copy_pair *i,
 {
     struct s3_object seen = {
         .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
-    int rc = c->direction == COPY_DOWN ? check_arrived(i, err)
-                                       : copy_check_distinct(c, i, err);
+    int rc = copy_check_distinct(c, i, err);
 
+    if (rc == 0 && c->direction == COPY_DOWN) {
+        rc = check_arrived(i, err);
+    }
     if (rc == 0) {
         rc = match_again(c, i, NULL, err);
     }
@@ -559,7 +564,7 @@ void copy_refuse(const struct copy *c, const char *key, const char *why)
 static bool is_large(const struct copy *c, const struct copy_pair *i)
 {
     return (c->direction == COPY_UP || copy_between_stores(c) ||
-            c->naming == NAMING_OPAQUE) &&
+            (c->direction == COPY_ACROSS && c->naming == NAMING_OPAQUE)) &&
            i->size >= c->o->multipart_min;
 }
 
@@ -731,6 +736,8 @@ int copy_init(struct copy *c, struct err *err)
     if (c->direction == COPY_ACROSS) {
         target_read_default(c->target);
         c->asks_encryption = target_needs_asking(c->target);
+    }
+    if (c->direction == COPY_ACROSS || c->o->move) {
         c->naming = copy_find_naming(c);
     }
     return c->outcome->dry_run ? rc : 0; /* a real copy will tell */

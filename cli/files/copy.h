@@ -65,9 +65,11 @@ enum copy_direction { COPY_UP, COPY_DOWN, COPY_ACROSS };
 
 /* Whether a source and its target can be two names of one object. */
 enum copy_naming : uint8_t {
-    NAMING_UNIQUE,  /* one side is a file, or a store that keeps its keys */
+    /* One side keeps its keys, or is a file, whose change would be noticed. */
+    NAMING_UNIQUE,
     NAMING_VISIBLE, /* the stores' answers can show that they are not */
-    /* Both are at rclone, which may follow links, and answers from a cache. */
+    /* Each is a file or at rclone, which may serve that file or follow links,
+     * and answers from a cache. */
     NAMING_OPAQUE,
 };
 

@@ -137,11 +137,6 @@ static int try_across(const struct copy *c, struct copy_pair *i,
     int rc;
 
     o.etag = c->copied != nullptr ? &i->copy_etag : nullptr;
-    /* rclone empties a file before it writes it, and so would destroy a source
-     * that is its own target. It writes parts only once it has them all. */
-    if (c->naming == NAMING_OPAQUE) {
-        o.multipart_min = 1;
-    }
     rc = copy_between_stores(c) || i->may_be_source
              ? transfer_object(&o, &from, c->to.bucket, i->to, err)
              : copy_within(c, i, parallel, asked, err);

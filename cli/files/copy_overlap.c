@@ -17,6 +17,7 @@
 #include "client/s3_head.h"
 
 #define REPLICATION_STATUS "x-amz-replication-status"
+#define IF_YOU_KNOW "; if you know that, remove the source with godwit rm"
 
 static bool begin_alike(const struct s3_page *a, const struct s3_page *b)
 {
@@ -277,9 +278,17 @@ enum copy_naming copy_find_naming(const struct copy *c)
 {
     struct s3_peer source = {};
 
-    CHECK(c->direction == COPY_ACROSS && c->target->greeted);
+    if (c->direction == COPY_DOWN) {
+        return may_be_rclone(&c->from) ? NAMING_OPAQUE : NAMING_UNIQUE;
+    }
+    CHECK(c->target->greeted);
     if (target_keeps_keys(c->target)) {
         return NAMING_UNIQUE;
+    }
+    if (c->direction == COPY_UP) {
+        return c->target->kind == REMOTE_PLAIN && may_be_rclone(&c->to)
+                   ? NAMING_OPAQUE
+                   : NAMING_UNIQUE;
     }
     if (copy_between_stores(c)) {
         (void)s3_client_greet(c->from.store->client, c->from.bucket, &source,
@@ -343,6 +352,10 @@ static bool needs_proof(const struct copy *c, const struct copy_pair *i)
     if (c->naming == NAMING_UNIQUE || objects_is_mark(&copy)) {
         return false;
     }
+    /* An upload onto its own file changes that, and no changed file goes. */
+    if (c->direction != COPY_ACROSS) {
+        return c->direction == COPY_DOWN && i->spelling != SPELLING_ABSENT;
+    }
     if (c->o->move || c->naming == NAMING_OPAQUE) {
         return true;
     }
@@ -373,12 +386,11 @@ int copy_check_names(struct copy *c, struct copy_pair *i, struct err *err)
 {
     [[gnu::cleanup(s3_info_free)]] struct s3_info info = {};
     struct copy_answer target = {};
-    const bool needs_own_name = c->o->move && c->o->clobber &&
-                                c->direction != COPY_DOWN &&
-                                !target_keeps_keys(c->target);
+    const bool needs_own_name =
+        c->o->move && c->o->clobber && !target_keeps_keys(c->target);
 
     i->may_be_source = needs_proof(c, i);
-    if (!needs_own_name && !i->may_be_source) {
+    if (c->direction == COPY_DOWN || (!needs_own_name && !i->may_be_source)) {
         return 0;
     }
     int rc = look(&c->to, i->to, &info, &target, err);
@@ -397,6 +409,12 @@ int copy_check_distinct(const struct copy *c, struct copy_pair *i,
     if (!i->may_be_source) {
         return 0;
     }
+    if (c->direction == COPY_DOWN) {
+        return err_set(err, ERR_PRECONDITION,
+                       "nothing proves that the store does not serve the file "
+                       "%s itself" IF_YOU_KNOW,
+                       i->to);
+    }
     int rc = look(&c->to, i->to, &info, &target, err);
     if (rc == 0) {
         rc =
@@ -405,8 +423,8 @@ int copy_check_distinct(const struct copy *c, struct copy_pair *i,
     if (rc != 0 || !i->may_be_source) {
         return rc;
     }
-    return err_set(err, ERR_PRECONDITION,
-                   "nothing proves that s3://%s/%s is another object; if you "
-                   "know that it is, remove the source with godwit rm",
-                   c->to.bucket, i->to);
+    return err_set(
+        err, ERR_PRECONDITION,
+        "nothing proves that s3://%s/%s is another object" IF_YOU_KNOW,
+        c->to.bucket, i->to);
 }
