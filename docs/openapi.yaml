@@ -554,7 +554,7 @@ paths:
       operationId: AdminApply
       tags: [users]
       summary: Judge a bucket, or create or update a user, of the file of godwit apply (docs/reference/APPLY.md)
-      description: Only for a permanent key of root. A request about a bucket changes nothing, except with retain.
+      description: Only for a permanent key of root. A request about a bucket changes nothing, except with retain or applied.
       parameters:
         - {name: bucket, in: query, description: "Give either this or user. Not with user", schema: {type: string}}
         - {name: user, in: query, description: "Its name in root's account", schema: {type: string}}
@@ -563,6 +563,7 @@ paths:
         - {name: ec, in: query, description: "What the bucket is to get. Only with bucket. Not with retain", schema: {type: string}}
         - {name: compression, in: query, description: "What the bucket is to get. Only with bucket. Not with retain", schema: {type: string}}
         - {name: unversioned, in: query, allowEmptyValue: true, description: "The bucket is to have no versioning. Only with bucket. Not with retain", schema: {type: boolean}}
+        - {name: applied, in: query, allowEmptyValue: true, description: "Note that the bucket has got the values in the body. Only with bucket. Not with check", schema: {type: boolean}}
         - {name: retain, in: query, allowEmptyValue: true, description: "Give each version the governance retention that it would lose by the policy in the body. Only with bucket. Not with check", schema: {type: boolean}}
         - {name: slice, in: query, description: "Look at so many versions, and at the rest of the last one's key. Any counts are then of these. Unless the answer's slice_next is empty, more follow. Only with retain", schema: {type: integer, minimum: 1}}
         - {name: slice-after, in: query, description: "The slice_next of the previous answer. Only with retain", schema: {type: string, maxLength: 1024}}
@@ -599,6 +600,8 @@ paths:
                 properties:
                   exists: {type: boolean}
                   document: {type: string, description: "The text of its policy, or empty"}
+                  repeated: {type: object, description: "True for each member of the body that has been applied with this value before, so that a later change of it stays"}
+                  unnoted: {type: boolean, description: The body has a value that is not noted as applied}
                   can_retain: {type: boolean, description: The server knows the parameter retain}
                   slice_next: {type: string, description: "Where the next slice begins; empty after the last one"}
                   ec: {type: string, description: "As it was set for the bucket, or default"}

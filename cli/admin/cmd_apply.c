@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/admin/apply_syntax.h"
 #include "cli/admin/cmd_apply.h"
 #include "cli/admin/ready_policy.h"
 #include "cli/buckets/bucket_change.h"
@@ -42,43 +43,21 @@
 /* The versions of one request, which may have to change each of them. */
 #define RETAIN_SLICE "1000"
 #define SECRET_FILE_MAX 4096
-#define EACH(n, parent)                                                 \
-    for (const struct json_node *n = (parent) != NULL ? (parent)->first \
-                                                      : NULL;           \
-         n != NULL; n = n->next)
 
 struct declaration {
     const char *path;
     struct answer file;
     struct s3_client *client; /* NULL in the first walk */
     bool writes;
-    bool as_minio;                /* the server runs under that name */
-    const char *kind, *name;      /* of the item at hand */
-    struct buf changes, warnings; /* lines, from the second walk */
-    struct buf notices;           /* the server's, about the item at hand */
+    bool as_minio;                    /* the server runs under that name */
+    const char *kind, *name;          /* of the item at hand */
+    struct buf changes, warnings;     /* lines, from the second walk */
+    struct buf notices;               /* the server's, about the item at hand */
+    const struct json_node *repeated; /* the members that it has had before */
+    bool lacks_note; /* the server has yet to note a value as applied */
 };
 
 /* ---- the file ---- */
-
-/* Follows the path with which @text begins, such as "rules[1].name: ...". */
-static const struct json_node *follow(const struct json_node *n,
-                                      const char *text)
-{
-    size_t index = 0, len;
-
-    text += strspn(text, ".:] ");
-    len = strcspn(text + (*text != '\0'), ".:[] ") + (*text != '\0');
-    EACH(m, n)
-    {
-        if (m->name != NULL
-                ? len > 0 && strlen(m->name) == len &&
-                      text_starts(text, m->name)
-                : *text == '[' && strtoul(text + 1, NULL, 10) == index++) {
-            return follow(m, text + len);
-        }
-    }
-    return n;
-}
 
 /* Adds the line to an error about @n or one of its members. */
 static int locate(const struct declaration *d, const struct json_node *n,
@@ -96,7 +75,7 @@ static int locate(const struct declaration *d, const struct json_node *n,
             *p = *p == '-' ? '_' : *p;
         }
     }
-    for (const char *p = follow(n, err->text)->raw;
+    for (const char *p = apply_follow(n, err->text)->raw;
          p > (char *)d->file.text.data;) {
         line += *--p == '\n';
     }
@@ -104,33 +83,6 @@ static int locate(const struct declaration *d, const struct json_node *n,
         err_wrap(err, rc, "%s %.64s", d->kind, n->name);
     }
     return err_wrap(err, rc, "%s: line %zu", d->path, line);
-}
-
-/* Each of @members is a name after a mark for a value that it may have: '{',
- * '[', '"', or '?' for a string or a boolean. */
-static int check_shape(const struct json_node *n, const char *const *members,
-                       struct err *err)
-{
-    EACH(m, n->kind == JSON_OBJECT ? n : NULL)
-    {
-        const char *why = "is not known here";
-        for (const char *const *k = members; *k != NULL && why != NULL; k++) {
-            if (strcmp(*k + 1, m->name) == 0) {
-                why = **k == m->raw[0] ||
-                              (**k == '?' && strchr("\"tf", m->raw[0]) != NULL)
-                          ? NULL
-                      : **k == '{' ? "must be an object"
-                      : **k == '[' ? "must be a list"
-                                   : "must be a string";
-            }
-        }
-        if (why != NULL) {
-            return err_set(err, ERR_BAD_INPUT, "%.64s: %s", m->name, why);
-        }
-    }
-    return n->kind == JSON_OBJECT
-               ? 0
-               : err_set(err, ERR_BAD_INPUT, "must be an object");
 }
 
 static char *next_line(char **rest)
@@ -159,18 +111,31 @@ static void say_finding(void *arg, const struct policy_finding *f)
     say(d, &d->warnings, "", f->kind == LINT_IDLE ? f->text : nullptr);
 }
 
-/* Says in what two documents differ, and returns true if they do. */
-static bool differs(struct declaration *d, const char *lead, const char *old,
+/* Call it if the store has another value for @member than the file. */
+static bool stays(struct declaration *d, const char *member)
+{
+    const bool is_repeated = json_is_true(d->repeated, member);
+
+    say(d, &d->warnings, member,
+        is_repeated ? " was changed in the store, and stays so until the file "
+                      "has another value for it"
+                    : nullptr);
+    return is_repeated;
+}
+
+/* Returns true if the document @member is to change, and says in what. */
+static bool differs(struct declaration *d, const char *member, const char *old,
                     const char *new)
 {
     struct json_tree *a = json_tree_of(old), *b = json_tree_of(new);
     struct buf lines = {0};
+    char lead[sizeof "bucket_policy "];
     bool any;
 
     policy_diff(json_tree_root(a), json_tree_root(b), &lines);
-    any = lines.len > 0;
-    buf_append(&lines, "", 1);
-    say(d, &d->changes, lead, lines.data);
+    any = lines.len > 0 && !stays(d, member);
+    snprintf(lead, sizeof lead, "%s ", member);
+    say(d, &d->changes, lead, any ? lines.data : nullptr);
     buf_free(&lines);
     json_tree_free(a);
     json_tree_free(b);
@@ -192,6 +157,8 @@ static int ask(struct declaration *d, const char *const *pairs,
         json_is_true(out->root, "exists") ? NULL : "create");
     say(d, &d->warnings, "", d->notices.data);
     buf_free(&d->notices);
+    d->repeated = json_at(out->root, "repeated");
+    d->lacks_note |= json_is_true(out->root, "unnoted");
     return rc;
 }
 
@@ -225,6 +192,44 @@ static const char *new_word(struct declaration *d, const struct json_node *n,
     say(d, &d->changes, "", line);
     free(line);
     return wanted;
+}
+
+/* Gives up the wishes that would undo a later change. One that only protects
+ * the bucket is always carried out. */
+static int heed_changes(struct declaration *d, const struct bucket *b,
+                        struct bucket_wishes *w, struct err *err)
+{
+    const struct {
+        const char *member;
+        enum wish *wish;
+        bool may_lift;
+        struct bucket_wishes alone;
+    } parts[] = {
+        {"public_read", &w->public_read, w->public_read == WISH_ON,
+         (struct bucket_wishes){.public_read = WISH_ON, .keeps_reach = true}},
+        {"encryption", &w->encryption, w->encryption == WISH_OFF,
+         (struct bucket_wishes){.encryption = WISH_OFF}},
+        {"versioning", &w->versioning, w->versioning == WISH_OFF,
+         (struct bucket_wishes){.versioning = WISH_OFF}},
+        {"retention", &w->retention, true,
+         (struct bucket_wishes){.retention = w->retention, .lock = w->lock}}};
+
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        if (!parts[i].may_lift || !json_is_true(d->repeated, parts[i].member)) {
+            continue;
+        }
+        [[gnu::cleanup(bucket_plan_free)]] struct bucket_plan plan = {};
+        int rc = bucket_plan_make(b, &parts[i].alone, false, &plan, err);
+
+        /* A public access block, a lock or a link may forbid it by now. */
+        if (rc != 0 && rc != ERR_DENIED && rc != ERR_PRECONDITION) {
+            return rc;
+        }
+        if ((rc != 0 || plan.count > 0) && stays(d, parts[i].member)) {
+            *parts[i].wish = WISH_KEEP;
+        }
+    }
+    return 0;
 }
 
 static int apply_settings(struct declaration *d, const struct bucket *b,
@@ -315,7 +320,7 @@ static int apply_stored_rules(struct declaration *d, const struct json_node *n,
     } else if (rc == 0 && store_policy_locks(policy) &&
                (w->versioning == WISH_OFF || w->object_lock == WISH_OFF)) {
         rc = err_set(err, ERR_BAD_INPUT, "needs versioning and Object Lock");
-    } else if (rc == 0 && differs(d, "policy ", was, (char *)text.data)) {
+    } else if (rc == 0 && differs(d, "policy", was, (char *)text.data)) {
         policy_words(policy, clock_real_ms() / 1000 * 1000, &periods);
         say(d, &d->warnings, "", periods.data);
         if (d->writes && lowers) {
@@ -451,6 +456,11 @@ static int apply_access(struct declaration *d, const struct bucket *b,
     struct buf next = {0};
     int rc = bucket_document(b, "policy", &was, err);
 
+    if (rc == 0 && public_read == WISH_OFF &&
+        (rc = bucket_public(b, was, &p, err)) == 0 &&
+        (p.read.on || p.by_statement)) {
+        d->repeated = nullptr; /* Only the file's policy closes the bucket. */
+    }
     rc = rc == 0 ? bucket_public(b, text, &p, err) : rc;
     if (rc == 0 && public_read == WISH_ON) {
         rc = public_read_set(b->name, text, reach_in(b->name, was), &next, err);
@@ -465,8 +475,7 @@ static int apply_access(struct declaration *d, const struct bucket *b,
         rc = err_set(
             err, ERR_BAD_INPUT,
             "public_read is off, but this policy gives everyone access");
-    } else if (rc == 0 &&
-               differs(d, "bucket_policy ", was, (char *)next.data)) {
+    } else if (rc == 0 && differs(d, "bucket_policy", was, (char *)next.data)) {
         say(d, &d->warnings, "",
             public_read == WISH_ON || p.read.on ? BUCKET_PUBLIC_WARNING : NULL);
         rc = iam_is_public(policy) && (p.block & ACCESS_BLOCK_POLICY) != 0
@@ -492,7 +501,7 @@ static int read_bucket(const struct json_node *n, struct bucket_wishes *out,
         word(n, "versioning"), word(n, "object_lock"), word(n, "retention"),
         word(n, "encryption"), word(n, "kms_key"),     word(n, "public_read")};
     const char *why;
-    int rc = check_shape(
+    int rc = apply_check_shape(
         n,
         STRINGS("?versioning", "?object_lock", "?retention", "?encryption",
                 "\"kms_key", "?public_read", "?compression", "\"ec", "{policy",
@@ -534,7 +543,6 @@ static int apply_bucket(struct declaration *d, const struct json_node *n,
     struct bucket_wishes w = {.public_read = WISH_KEEP};
     struct answer now = {0};
     int rc = read_bucket(n, &w, err);
-    enum wish public_read = w.public_read;
     [[gnu::cleanup(buf_free)]] struct buf text = {};
 
     spell_out(n, rules, &text);
@@ -560,6 +568,9 @@ static int apply_bucket(struct declaration *d, const struct json_node *n,
             STRINGS("bucket", b.name, "ec", ec, "compression", compression),
             NULL, err);
     }
+    if (rc == 0) {
+        rc = heed_changes(d, &b, &w, err);
+    }
     w.keeps_reach = true;
     w.keeps_policy = access != NULL;
     rc = rc == 0 ? apply_settings(d, &b, n, &w, err) : rc;
@@ -576,7 +587,12 @@ static int apply_bucket(struct declaration *d, const struct json_node *n,
         rc = validate_principals(d, now.root, err);
     }
     if (rc == 0 && access != NULL) {
-        rc = apply_access(d, &b, access, public_read, err);
+        rc = apply_access(d, &b, access, w.public_read, err);
+    }
+    if (rc == 0 && d->writes && json_is_true(now.root, "unnoted")) {
+        rc = answer_post(d->client, "/-/apply",
+                         STRINGS("bucket", b.name, "applied", ""), &text,
+                         nullptr, err);
     }
     answer_free(&now);
     return rc;
@@ -596,8 +612,8 @@ static int put_key(const struct declaration *d, const struct json_node *key,
         mem_printf("%.*s%s", slash != NULL ? (int)(slash + 1 - d->path) : 0,
                    d->path, file);
     struct buf secret = {0};
-    int rc =
-        check_shape(key, STRINGS("\"access_key", "\"secret_key_file"), err);
+    int rc = apply_check_shape(
+        key, STRINGS("\"access_key", "\"secret_key_file"), err);
 
     if (rc == 0 && (id[0] == '\0' || file[0] == '\0')) {
         rc =
@@ -640,7 +656,7 @@ static int apply_user(struct declaration *d, const struct json_node *n,
     struct json_writer w = json_write_start(&body);
     struct answer a = {0};
     size_t i = 0;
-    int rc = check_shape(n, STRINGS("{policy", "\"policy", "[keys"), err);
+    int rc = apply_check_shape(n, STRINGS("{policy", "\"policy", "[keys"), err);
 
     if (rc == 0 && text != NULL && *text != '\0' && ready == NULL) {
         rc = p->kind == JSON_OBJECT
@@ -663,7 +679,7 @@ static int apply_user(struct declaration *d, const struct json_node *n,
                        body.data, body.len, &a, err)
                  : rc;
     if (rc == 0 && text != NULL) {
-        differs(d, "policy ", json_text_or(a.root, "document", ""), text);
+        differs(d, "policy", json_text_or(a.root, "document", ""), text);
     }
     say(d, &d->changes, "", json_text_or(a.root, "changes", ""));
     say(d, &d->warnings, "", json_text_or(a.root, "warnings", ""));
@@ -710,37 +726,12 @@ static int walk(struct declaration *d, struct err *err)
     return rc == 0 ? walk_items(d, "users", "user", apply_user, err) : rc;
 }
 
-/* Returns what people have written in the place of JSON, or NULL. */
-static const char *other_syntax(const char *text)
-{
-    const char *first = text + strspn(text, " \t\r\n");
-    bool quoted = false;
-
-    if (text_starts(first, "---") || (isalpha((unsigned char)*first) &&
-                                      first[strcspn(first, ":\n")] == ':')) {
-        return "this looks like YAML, but the file must be JSON";
-    }
-    for (const char *c = first; *c != '\0'; c++) {
-        if (*c == '\\' && c[1] != '\0') {
-            c++;
-        } else if (*c == '"') {
-            quoted = !quoted;
-        } else if (quoted && *c == '\n') {
-            return NULL; /* a quote is missing */
-        } else if (!quoted && (*c == '#' || text_starts(c, "//") ||
-                               text_starts(c, "/*"))) {
-            return "the file must be JSON without comments, and not YAML";
-        }
-    }
-    return NULL;
-}
-
 static int parse_file(struct declaration *d, struct err *err)
 {
     struct answer *f = &d->file;
     int rc = json_tree_read(f->text.data, f->text.len, &f->tree, err);
     const char *other = rc != 0 && f->text.len > 0
-                            ? other_syntax((const char *)f->text.data)
+                            ? apply_other_syntax((const char *)f->text.data)
                             : NULL;
 
     if (other != NULL) {
@@ -759,8 +750,8 @@ static int read_file(struct declaration *d, struct err *err)
     }
     f->root = json_tree_root(f->tree);
     if (rc == 0 &&
-        check_shape(f->root, STRINGS("\"$schema", "{buckets", "{users"), err) !=
-            0) {
+        apply_check_shape(f->root, STRINGS("\"$schema", "{buckets", "{users"),
+                          err) != 0) {
         return locate(d, f->root, ERR_BAD_INPUT, err);
     }
     return rc == 0 ? walk(d, err) : rc;
@@ -815,7 +806,7 @@ int cli_apply_file(const char *path, const struct cli_options *o,
     if (rc == 0 && o != NULL && (rc = open_server(&d, o, err)) == 0 &&
         (rc = walk(&d, err)) == 0) {
         report(&d, o->json, how == APPLY_AND_LOG);
-        d.writes = how != APPLY_NOTHING && d.changes.len > 0;
+        d.writes = how != APPLY_NOTHING && (d.changes.len > 0 || d.lacks_note);
         rc = d.writes ? walk(&d, err) : 0;
         err_wrap(err, rc, "perhaps only a part was applied");
     }

@@ -17,13 +17,12 @@
 
 static constexpr size_t SEALED = SECRET_SEALED(RECORD_ROW_HASH);
 
-/* A missing note is an empty row. Call record_row_free even after a failure. */
-static int read_note(const struct store *store, const char *access_key,
-                     struct record_row *out, struct err *err)
+int declared_read_note(const struct store *store, const char *subject,
+                       struct record_row *out, struct err *err)
 {
     char hash[RECORD_ROW_HASH + 1], name[META_USER_MAX + 1];
 
-    record_row_hash(ROWS, access_key, hash);
+    record_row_hash(ROWS, subject, hash);
     snprintf(name, sizeof name, ROWS "%s", hash);
     int rc = record_row_read(store, name, false, out, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -53,7 +52,7 @@ int declared_keys_find(struct store *store, const char *access_key,
                        struct err *err)
 {
     [[gnu::cleanup(record_row_free)]] struct record_row row = {};
-    int rc = read_note(store, access_key, &row, err);
+    int rc = declared_read_note(store, access_key, &row, err);
 
     if (rc != 0) {
         return rc;
@@ -68,7 +67,7 @@ int declared_keys_note(struct store *store, const char *access_key,
     [[gnu::cleanup(record_row_free)]] struct record_row row = {};
     [[gnu::cleanup(buf_free)]] struct buf sealed = {};
     char hash[RECORD_ROW_HASH + 1], text[2 * SEALED + 1];
-    int rc = read_note(store, access_key, &row, err);
+    int rc = declared_read_note(store, access_key, &row, err);
 
     if (rc != 0) {
         return rc;

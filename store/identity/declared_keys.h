@@ -13,6 +13,7 @@
 #define GODWIT_STORE_DECLARED_KEYS_H
 
 struct err;
+struct record_row;
 struct store;
 
 enum declared_key {
@@ -29,5 +30,12 @@ enum declared_key {
 [[nodiscard]] int declared_keys_note(struct store *store,
                                      const char *access_key, const char *secret,
                                      struct err *err);
+
+/* Reads the note about @subject, which is an access key, or has a line break
+ * and names something else that a file declares. A missing note is an empty
+ * row. Call record_row_free even after a failure. */
+[[nodiscard]] int declared_read_note(const struct store *store,
+                                     const char *subject,
+                                     struct record_row *out, struct err *err);
 
 #endif

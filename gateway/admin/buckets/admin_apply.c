@@ -2,9 +2,10 @@
  *
  *     ?bucket=B   says what the bucket has, and whether the store could give it
  *                 &ec, &compression and the body's "policy"; changes nothing
- *     ?bucket=B&retain   lets a slice of its versions keep the retention that
- * the policy in the body would take from them ?user=U     makes a user of
- * root's account what the body says
+ *     &applied    also notes that the bucket has got the body's values
+ *     &retain     lets a slice of its versions keep the retention that the
+ *                 policy in the body would take from them
+ *     ?user=U     makes a user of root's account what the body says
  *
  * With &check, it finds the same refusals and changes nothing. With &more, the
  * request for another user follows.
@@ -12,10 +13,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
+#include "base/decimal.h"
 #include "base/err.h"
+#include "base/json/json_merge.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/wire.h"
 #include "gateway/access/policy_door.h"
 #include "gateway/access/users/identities.h"
@@ -32,11 +37,13 @@
 #include "meta/tables/users/command_user.h"
 #include "policy/acl.h"
 #include "policy/iam_check.h"
+#include "policy/narrow.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/rules_json.h"
 #include "store/identity/declared_keys.h"
 #include "store/identity/principals.h"
+#include "store/identity/record_row.h"
 #include "store/identity/user_names.h"
 #include "store/jobs/key_slice.h"
 #include "store/keys/secret.h"
@@ -50,7 +57,93 @@ static void put_or(struct request *r, const char *name, const void *text,
     json_write_text(r->json, name, text != NULL ? text : otherwise);
 }
 
+/* ---- what a file has given before ---- */
+
+/* The note about a bucket or a user has a hash for each member whose value can
+ * lift a restriction. A repeated value leaves a later change alone. */
+struct note {
+    struct record_row row;
+    bool is_outdated; /* the row has got a hash since it was read */
+};
+
+static void note_free(struct note *n)
+{
+    record_row_free(&n->row);
+}
+
+static int note_read(struct request *r, const char *kind, const char *name,
+                     struct note *out, struct err *err)
+{
+    char *subject = mem_printf("%s\n%s", kind, name);
+    int rc = declared_read_note(r->store, subject, &out->row, err);
+
+    free(subject);
+    return rc;
+}
+
+/* Returns true if @n had this @value of @member already, with the same
+ * @context. */
+static bool note_repeats(struct note *n, const char *member,
+                         const struct json_node *value, const char *context)
+{
+    char *text = value != nullptr ? json_merge_text(value) : mem_strdup("");
+    char hash[RECORD_ROW_HASH + 1];
+
+    record_row_hash(context, text, hash);
+    free(text);
+    if (strcmp(record_row_text(&n->row, member), hash) == 0) {
+        return true;
+    }
+    n->is_outdated = true;
+    CHECK(record_row_set(&n->row, member, hash)); /* it has few entries */
+    return false;
+}
+
+static int note_finish(struct request *r, const struct note *n, bool writes,
+                       struct err *err)
+{
+    json_write_bool(r->json, "unnoted", n->is_outdated);
+    int rc = writes && n->is_outdated
+                 ? record_row_store(r->store, &n->row, r->time_ms, err)
+                 : 0;
+
+    /* Then another server has just applied the file. */
+    return record_row_is_conflict(rc) ? 0 : rc;
+}
+
 /* ---- buckets ---- */
+
+/* @born tells the bucket from an earlier one of its name. Public reading is a
+ * part of the bucket's policy. */
+static int put_repeated(struct request *r, const char *name, uint64_t born,
+                        struct err *err)
+{
+    [[gnu::cleanup(note_free)]] struct note note = {};
+    int rc = note_read(r, "bucket", name, &note, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    json_write_object(r->json, "repeated");
+    for (const char *const *member =
+             STRINGS("versioning", "retention", "encryption", "public_read",
+                     "policy", "bucket_policy");
+         *member != nullptr; member++) {
+        const struct json_node *value = admin_member(r, *member);
+        const struct json_node *part = strcmp(*member, "bucket_policy") == 0
+                                           ? admin_member(r, "public_read")
+                                           : nullptr;
+        char *context = mem_printf("%s %.*s", DECIMAL(born),
+                                   part != nullptr ? (int)part->raw_len : 0,
+                                   part != nullptr ? part->raw : "");
+        json_write_bool(
+            r->json, *member,
+            value != nullptr && note_repeats(&note, *member, value, context));
+        free(context);
+    }
+    json_write_end(r->json);
+    return note_finish(r, &note, admin_boolean(r, "applied"), err);
+}
 
 static int judge_birth(struct request *r, struct err *err)
 {
@@ -231,6 +324,9 @@ static int judge_bucket(struct request *r, const char *name, struct err *err)
     rc = rc == 0 ? admin_policy_judge(r, &b, admin_param(r, "ec"),
                                       admin_member(r, "policy"), err)
                  : rc;
+    if (rc == 0) {
+        rc = put_repeated(r, name, b.created_ms, err);
+    }
     meta_bucket_free(&b);
     return rc;
 }
@@ -289,7 +385,16 @@ static int set_policy(struct iam_record *record, void *text, struct err *err)
                           IAM_LIST_MAX, META_USER_POLICY_MAX);
 }
 
-static int apply_record(struct item *it, struct err *err)
+static bool only_restricts(const char *text, const char *was)
+{
+    [[gnu::cleanup(buf_free)]] struct buf next = {}, present = {};
+
+    narrow_add(&next, text);
+    narrow_add(&present, was);
+    return narrow_is_within(&next, &present);
+}
+
+static int apply_record(struct item *it, bool is_repeated, struct err *err)
 {
     struct request *r = it->r;
     struct meta_user found;
@@ -302,6 +407,10 @@ static int apply_record(struct item *it, struct err *err)
 
     json_write_bool(r->json, "exists", !absent);
     json_write_text(r->json, "document", was);
+    if (rc == 0 && is_repeated && !only_restricts(text, was)) {
+        json_write_raw(r->json, "repeated", "{\"policy\":true}");
+        text = was;
+    }
     if (absent || (rc == 0 && strcmp(text, was) != 0)) {
         text = json_text_or(r->body, "policy", "");
         rc = validate_policy(r, text, err);
@@ -314,6 +423,26 @@ static int apply_record(struct item *it, struct err *err)
     iam_record_free(&record);
     meta_user_free(&found);
     return rc;
+}
+
+/* As with a key, the note is read before the user and written after it. */
+static int apply_noted_record(struct item *it, struct err *err)
+{
+    [[gnu::cleanup(note_free)]] struct note note = {};
+    const char *text = json_text_or(it->r->body, "policy", nullptr);
+    int rc = note_read(it->r, "user", it->row, &note, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    struct json_tree *tree = json_tree_of(text);
+    const bool is_repeated =
+        text != nullptr &&
+        note_repeats(&note, "policy", json_tree_root(tree), "");
+
+    json_tree_free(tree);
+    rc = apply_record(it, is_repeated, err);
+    return rc != 0 ? rc : note_finish(it->r, &note, it->writes, err);
 }
 
 static int add_key(struct item *it, const char *id, const char *secret,
@@ -449,7 +578,7 @@ static int apply_user(struct request *r, const char *name, struct err *err)
         return err_set(err, ERR_EXISTS, "differs only in case from the user %s",
                        it.row);
     }
-    rc = rc == 0 ? apply_record(&it, err) : rc;
+    rc = rc == 0 ? apply_noted_record(&it, err) : rc;
     JSON_EACH (k, r->body, "keys") {
         rc = rc != 0
                  ? rc

@@ -54,8 +54,8 @@ ADMIN_INPUTS(AdminLimitSet,
         LIMIT("upload", "Bytes a second"),
         LIMIT("download", "Bytes a second")));
 
-/* For a bucket, the route changes nothing. The command validates these members
- * and carries them out, and the server checks what only it can know. */
+/* The route changes no bucket. The command validates these members and carries
+ * them out, and the server checks what only it can know. */
 #define OF_FILE(name) IN_ANY(name, "As in the file", .with = "bucket")
 #define OF_BUCKET .with = "bucket", .without = "retain"
 
@@ -72,6 +72,9 @@ ADMIN_INPUTS(AdminApply,
         IN_TEXT("compression", "What the bucket is to get", OF_BUCKET),
         IN_BOOLEAN("unversioned", "The bucket is to have no versioning",
             OF_BUCKET),
+        IN_BOOLEAN("applied",
+            "Note that the bucket has got the values in the body",
+            .with = "bucket", .without = "check"),
         IN_BOOLEAN("retain",
             "Give each version the governance retention that it would lose by "
             "the policy in the body", .with = "bucket", .without = "check"),

@@ -135,6 +135,47 @@ def test_every_setting_is_applied_once_and_can_be_changed(server, tmp_path):
     assert "-secret-" not in server.log(10000) + server.cli("audit", "ls", "--json").stdout.decode()
 
 
+def test_a_repeated_file_undoes_no_later_restriction(server, tmp_path):
+    def state():
+        now = asked(server, "bucket", "show", "again")
+        return ([now[name] for name in ("public_read", "encryption", "versioning")], asked(server, "policy", "show", "again"),
+                "ListBucket" in server.raw().request("GET", "again", query={"policy": ""}).body.decode(),
+                server.raw().request("POST", path="/-/apply", query={"user": "again", "check": ""}, body=b"{}").body.count(b"s3:*"))
+
+    bucket = {"public_read": "on", "encryption": "off", "versioning": "off", "policy": rules("again", retention={"maximum": "1y"}),
+              "bucket_policy": allow("s3:ListBucket", "arn:aws:s3:::again", Principal="*")}
+    declared = {"buckets": {"again": bucket}, "users": {"again": {"policy": allow("s3:*", "*")}}}
+    assert apply(server, tmp_path, declared).returncode == 0
+    server.client().delete_bucket_policy(Bucket="again")
+    server.cli("bucket", "set", "again", "--encryption", "on", "--versioning", "on")
+    (tmp_path / "rules.json").write_text(json.dumps(rules("again", privacy={"sealing": "cluster"})))
+    server.cli("policy", "apply", str(tmp_path / "rules.json"))
+    server.cli("user", "policy", "/again", "--policy", "readonly")
+    restricted = state()
+    done = apply(server, tmp_path, declared)
+    assert (done.returncode, done.stdout, state()) == (0, "no difference\n", restricted), done.stderr
+    assert sorted(re.findall(r"(\w+) was changed in the store", done.stderr)) == sorted([*bucket, "policy"])
+
+    bucket["bucket_policy"]["Statement"][0]["Sid"] = "changed"
+    assert apply(server, tmp_path, declared).returncode == 0
+    assert state() == (*restricted[:2], True, restricted[3])
+
+
+def test_a_repeated_file_takes_away_what_was_granted_later(server, tmp_path):
+    bucket = {"public_read": "off", "bucket_policy": allow("s3:PutObject", "arn:aws:s3:::closed/x", Effect="Deny", Principal="*")}
+    declared = {"buckets": {"closed": bucket}, "users": {"closed": {"policy": "readonly", "keys": [key("CLOSEDKEY")]}}}
+    assert apply(server, tmp_path, declared).returncode == 0
+    server.cli("bucket", "set", "closed", "--public-read", "on")
+    server.cli("user", "policy", "/closed", "--policy", "readwrite")
+    assert apply(server, tmp_path, declared).returncode == 0
+    assert asked(server, "bucket", "show", "closed")["public_read"] == "off"
+    with refused(403, "AccessDenied"):
+        server.client("CLOSEDKEY", SECRET).put_object(Bucket="closed", Key="a", Body=b"")
+    bucket["public_read"] = "on"
+    assert apply(server, tmp_path, declared).returncode == 0
+    assert asked(server, "bucket", "show", "closed")["public_read"] == "on"
+
+
 def test_cors_and_lifecycle_rules_are_put_once_and_removed(server, tmp_path):
     cors = [{"AllowedOrigins": ["https://a.test"], "AllowedMethods": ["GET", "PUT"], "MaxAgeSeconds": 60}]
     expiry = [{"ID": "<tmp>", "Status": "Enabled", "Expiration": {"Days": 7},
