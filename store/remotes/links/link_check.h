@@ -2,10 +2,10 @@
  * missing or different replicated again.
  *
  * The job link_checks does the work on the leader. It deletes only what was
- * erased here, and sends no bytes itself: it only adds rows to the link's
- * queue. A check goes through the stages below, and keeps its state in a record
- * of the bucket. The record holds no key, because no erasure would wipe it. A
- * check also heals lost data (link_heal.h).
+ * erased here or has outlived its maximum, and sends no bytes itself: it only
+ * adds rows to the link's queue. A check goes through the stages below, and
+ * keeps its state in a record of the bucket. The record holds no key, because
+ * no erasure would wipe it. A check also heals lost data (link_heal.h).
  *
  * The record has u8 1; as u64 the link's time, number, step, token, begun,
  * compared, era, settled era and ended; as u8 stage, force, way back and kind

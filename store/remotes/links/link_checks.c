@@ -22,6 +22,8 @@
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/replication/command_mend.h"
 #include "meta/tables/replication/meta_link.h"
+#include "policy/store_policy.h"
+#include "store/documents/bucket_policy.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"
@@ -317,6 +319,35 @@ static int await_scan(struct turn *t, struct err *err)
     return t->link->owed > 0 ? await_attempts(t, p->scanned_ms, err) : 0;
 }
 
+static int compare_by_policy(struct turn *t, bool *end, struct err *err)
+{
+    [[gnu::cleanup(meta_bucket_free)]] struct meta_bucket bucket = {};
+    struct link_comparison *c = &t->comparison;
+    struct store *store = t->checker->store;
+    struct store_policy *policy = nullptr;
+    int rc = meta_bucket_get(store->meta, t->link->bucket, &bucket, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    /* Each site of a group has the rules itself. */
+    if (c->mends && (t->link->rules->flags & LINK_DELETES_EXPIRED) != 0 &&
+        !t->link->rules->options.group) {
+        policy = policy_of_bucket(&bucket);
+    }
+    const bool expires =
+        store_policy_ends(policy) && store_may_delete(store, nullptr) &&
+        store_may_expire(store, c->job, &bucket, clock_mono_ms());
+
+    c->ruled = &bucket;
+    c->policy = expires ? policy : nullptr;
+    rc = link_compare(c, &t->place->after, end, err);
+    c->ruled = nullptr;
+    c->policy = nullptr;
+    store_policy_free(policy);
+    return rc;
+}
+
 static int compare(struct turn *t, struct err *err)
 {
     struct link_comparison *c = &t->comparison;
@@ -357,7 +388,7 @@ static int compare(struct turn *t, struct err *err)
                                   &c->erasure_count, err);
     }
     if (rc == 0) {
-        rc = link_compare(c, &t->place->after, &end, err);
+        rc = compare_by_policy(t, &end, err);
     }
     meta_erase_free_all(c->erasures, c->erasure_count);
     if (c->doubts) {

@@ -18,6 +18,7 @@
 
 struct job;
 struct meta_erase;
+struct store_policy;
 
 /* The key that has ended the last steps of a check. After a few steps it counts
  * as different, and so do the keys that fail right after it. */
@@ -40,6 +41,9 @@ struct link_comparison {
     struct meta_erase *erasures;
     size_t erasure_count;
     struct link_bounds bounds;
+    /* The bucket and its policy, if replicas are to go at its maximum. */
+    const struct meta_bucket *ruled;
+    const struct store_policy *policy;
     bool doubts; /* Output: it may have left a version that one covers. */
     bool force;
     bool heals; /* it asks the drives for each version's shards */
@@ -62,7 +66,7 @@ int link_examine(struct link_comparison *c, struct link_pairs *p,
                  struct err *err);
 
 /* Deletes those of the remote's unpaired versions that an erasure here covers
- * (link_leftover.h).
+ * (link_leftover.h), and the replicas that have outlived the bucket's maximum.
  */
 int link_erase_left(struct link_comparison *c, const struct link_pairs *p,
                     struct err *err);

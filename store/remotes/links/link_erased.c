@@ -1,9 +1,12 @@
-/* Deletes at the remote what erasures have left there (link_compare.h). */
+/* Deletes at the remote what erasures and expiry have left there
+ * (link_compare.h). */
 #include "base/err.h"
 #include "base/log.h"
 #include "meta/tables/replication/meta_link.h"
+#include "policy/store_policy.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
+#include "store/objects/bucket_rules.h"
 #include "store/remotes/links/link_compare.h"
 #include "store/remotes/links/link_hide.h"
 #include "store/remotes/links/link_leftover.h"
@@ -15,6 +18,7 @@ struct sweep {
     struct link_comparison *c;
     const struct link_pairs *p;
     bool erased_object;
+    bool is_expiry; /* the last object that was to go had only expired */
     bool object_stays;
     bool
         object_is_next; /* of those that stay so far, an object is the newest */
@@ -41,7 +45,7 @@ static int delete_there(struct sweep *s, const struct s3_version *v,
         return rc;
     }
     /* The deletion follows in any case, and says whether the version stays. */
-    rc = is_godwit ? link_tell_erased(t, v, err) : 0;
+    rc = is_godwit && !s->is_expiry ? link_tell_erased(t, v, err) : 0;
     if (rc != 0 && rc != ERR_DENIED && rc != ERR_BAD_INPUT) {
         return rc;
     }
@@ -57,10 +61,13 @@ static int erase_there(struct sweep *s, const struct s3_version *v, bool *stays,
     *stays = false;
     rc = delete_there(s, v, stays, err);
     if (rc == ERR_DENIED || rc == ERR_BAD_INPUT) {
-        log_errf(LOG_WARN, "the remote keeps a version that was erased here",
+        log_errf(LOG_WARN,
+                 s->is_expiry
+                     ? "the remote keeps a version beyond its maximum"
+                     : "the remote keeps a version that was erased here",
                  "%s/%s, version %s: %s", s->c->transfer.bucket, v->key,
                  v->version, err->text);
-        s->c->counts[LINK_DIFFERENT]++;
+        s->c->counts[LINK_DIFFERENT] += !s->is_expiry;
         *stays = true;
         return 0;
     }
@@ -68,8 +75,34 @@ static int erase_there(struct sweep *s, const struct s3_version *v, bool *stays,
     return rc;
 }
 
+/* The listed time is that of the version, or a later one. */
+static bool is_past_maximum(const struct link_comparison *c,
+                            const struct s3_version *v)
+{
+    static const enum meta_config_kind kinds[] = {META_CONFIG_STORE_POLICY,
+                                                  META_CONFIG_REPLICATION};
+    const struct store_version version = {
+        .key = v->key,
+        .modified_ms = v->time_ms + LISTED_STEP_MS - 1,
+        .is_latest = true};
+    struct store *store = c->transfer.store;
+    struct store_verdict verdict;
+
+    if (c->policy == nullptr || v->is_marker || v->time_ms == 0 ||
+        s3_replication_covered(c->transfer.rules, v->key, false) !=
+            S3_COVER_ENABLED) {
+        return false;
+    }
+    const uint64_t now_ms = meta_clock_ms(store->meta);
+
+    store_policy_judge(c->policy, &version, now_ms, &verdict);
+    return verdict.kept == STORE_KEPT_NOT && verdict.ends_ms != 0 &&
+           verdict.ends_ms <= now_ms &&
+           bucket_still_has(store, c->ruled, kinds, 2);
+}
+
 /* Sets *@is if @v must go, and the queue will not see to it. */
-static int is_left(const struct sweep *s, const struct s3_version *v, bool *is,
+static int is_left(struct sweep *s, const struct s3_version *v, bool *is,
                    struct err *err)
 {
     const struct link_transfer *t = &s->c->transfer;
@@ -96,6 +129,12 @@ static int is_left(const struct sweep *s, const struct s3_version *v, bool *is,
     s->c->doubts |=
         left.kind == LEFTOVER_UNKNOWN || left.kind == LEFTOVER_FOREIGN;
     *is = rc == 0 && !owed && left.kind >= LEFTOVER_SELECTED;
+    if (rc == 0 && left.kind == LEFTOVER_NONE && is_past_maximum(s->c, v)) {
+        rc = link_leftover_is_own(&search, v, is, err);
+    }
+    if (*is) {
+        s->is_expiry = left.kind == LEFTOVER_NONE;
+    }
     return rc;
 }
 

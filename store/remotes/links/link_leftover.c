@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "client/s3_client.h"
+#include "meta/meta.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
@@ -308,5 +309,35 @@ int link_leftover_judge(const struct link_search *s, const struct s3_version *v,
     }
     rc = judge_metadata(s, v, &info.response, out, err);
     s3_info_free(&info);
+    return rc;
+}
+
+/* Those are the replicas that an erasure of the key would take now. */
+int link_leftover_is_own(const struct link_search *s,
+                         const struct s3_version *v, bool *is, struct err *err)
+{
+    uint64_t places[META_PARTITIONS_MAX];
+    struct meta_erase e = {.bucket = (char *)s->bucket,
+                           .selector = META_ERASE_KEY,
+                           .key = v->key,
+                           .field = (char *)"",
+                           .created_ms = store_date_ms(s->store),
+                           .places = places};
+    struct link_search search = *s;
+    struct link_leftover left = {};
+    struct meta *m = s->store->meta;
+    int rc = meta_position(
+        meta_partition(m, meta_partition_of(m, s->bucket, v->key)), &e.version,
+        err);
+
+    for (size_t i = 0; i < META_PARTITIONS_MAX; i++) {
+        places[i] = e.version;
+    }
+    search.requests = &e;
+    search.request_count = 1;
+    if (rc == 0) {
+        rc = link_leftover_judge(&search, v, &left, err);
+    }
+    *is = rc == 0 && left.kind == LEFTOVER_SELECTED;
     return rc;
 }

@@ -57,5 +57,10 @@ bool link_leftover_may_be(const struct meta_erase *e,
 /* @out borrows the key of @v. It may ask the remote for the metadata of @v. */
 int link_leftover_judge(const struct link_search *s, const struct s3_version *v,
                         struct link_leftover *out, struct err *err);
+/* Sets *@is if @v is proved to be the replica of a version that was made in
+ * this bucket, which no longer has it. It ignores the requests of @s. */
+[[nodiscard]] int link_leftover_is_own(const struct link_search *s,
+                                       const struct s3_version *v, bool *is,
+                                       struct err *err);
 
 #endif

@@ -153,6 +153,28 @@ def test_a_policy_expires_replicas_and_uncovers_no_older_one(ends, remote):
     assert there.keys("DeleteMarkers") == ["a"] and not there.rows()[0]["IsLatest"]
 
 
+@pytest.mark.parametrize("remote", ["godwit", "plain"])
+def test_a_check_ends_the_replica_of_a_deleted_version_at_its_maximum(ends, remote):
+    def rules(*rules):
+        reply = here.server.raw().request("POST", path="/-/policy", body=json.dumps(
+            {"version": 1, "bucket": here.bucket["Bucket"], "rules": rules}).encode())
+        assert reply.status == 200, reply
+
+    here, there = ends.new_bucket()
+    here.link(remote, "--no-expiry")
+    there.put("brief/foreign")
+    for version in [here.put(key) for key in ("brief/own", "long/own", "unruled")]:
+        here.drain()
+        here.s3.delete_object(**version)
+    rules({"name": "brief", "prefix": "brief/", "retention": {"maximum": "1s"}},
+          {"name": "long", "prefix": "long/", "retention": {"maximum": "1y"}})
+    here.put("brief/later")
+    eventually(lambda: here.keys() == [], timeout=120)
+    assert check(here) == {} and len(there.keys()) == 5
+    here.link(remote, "--expiry")
+    eventually(lambda: check(here) == {} and there.keys() == ["brief/foreign", "long/own", "unruled"], timeout=60)
+
+
 def test_a_replica_that_the_link_keeps_can_be_erased_by_its_key(ends):
     here, there = ends.new_bucket()
     name = here.bucket["Bucket"]
