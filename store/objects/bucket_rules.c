@@ -160,19 +160,18 @@ void bucket_rules_forget(struct store *store, const char *bucket)
 }
 
 struct object_put *bucket_put_open(struct store *store, const char *bucket,
-                                   bool sealed)
+                                   bool sealed, struct bucket_rule *used)
 {
-    struct bucket_rule rule;
     struct object_put_how how = {0};
     struct err err = {{0}};
-    int rc = bucket_rules_get(store, bucket, &rule, &err);
+    int rc = bucket_rules_get(store, bucket, used, &err);
 
     if (rc != 0) {
         return object_put_open_failed(store->objects, rc, &err);
     }
-    how.compress = rule.compress && !sealed;
-    how.policy = rule.policy;
-    how.realm = rule.realm;
+    how.compress = used->compress && !sealed;
+    how.policy = used->policy;
+    how.realm = used->realm;
     return object_put_open_as(store->objects, &how);
 }
 

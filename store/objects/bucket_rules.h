@@ -77,9 +77,10 @@ bool bucket_still_has(struct store *store, const struct meta_bucket *bucket,
 
 /* Starts a write that uses the storage rule of @bucket. Pass true for @sealed
  * if the data is encrypted. Such data is not compressed, because it would not
- * shrink. If the rule cannot be read, the first write returns that error. */
+ * shrink. The rule goes to @used. If it cannot be read, the first write returns
+ * that error. */
 struct object_put *bucket_put_open(struct store *store, const char *bucket,
-                                   bool sealed);
+                                   bool sealed, struct bucket_rule *used);
 
 /* Parses "zstd" or "off", or returns ERR_BAD_INPUT. */
 int bucket_compression_parse(const char *text, bool *out, struct err *err);

@@ -1,5 +1,6 @@
 #include "store/objects/store_put.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,6 +16,7 @@
 #include "object/object_store.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/bundle.h"
+#include "store/objects/recode_note.h"
 #include "store/objects/run_end.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
@@ -37,6 +39,8 @@ struct store_put {
     uint8_t *chunk; /* that is filled; of the pool */
     uint32_t filled;
     struct buf manifest;
+    char ruled_by[META_BUCKET_MAX + 1]; /* the bucket of @rule, or "" */
+    struct bucket_rule rule;
 
     /* Of bytes that may share a chunk. */
     const char *bucket, *key; /* NULL: they may not */
@@ -87,7 +91,9 @@ struct store_put *store_put_open(struct store *store,
     if (how->as != NULL) {
         p->put = object_put_open_as(store->objects, how->as);
     } else if (!small) {
-        p->put = bucket_put_open(store, how->bucket, how->sse != NULL);
+        p->put =
+            bucket_put_open(store, how->bucket, how->sse != NULL, &p->rule);
+        snprintf(p->ruled_by, sizeof p->ruled_by, "%s", how->bucket);
     } else {
         p->row_bytes = (size_t)how->size_bytes;
     }
@@ -349,6 +355,9 @@ void store_put_close(struct store_put *p, bool stored)
         run_end_put(p->store, p->put, stored);
     } else if (p->put != NULL) {
         object_put_abort(p->put);
+    }
+    if (p->committed && stored && p->ruled_by[0] != '\0') {
+        recode_again_if_changed(p->store, p->ruled_by, &p->rule);
     }
     buf_wipe(&p->row);
     buf_free(&p->manifest);

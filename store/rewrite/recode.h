@@ -33,10 +33,9 @@
  * INVARIANT (recoding): the catalogue always refers to one complete run of the
  * object. All shards of that run were verified before the run was committed.
  *
- * The parts of a multipart upload are recoded after its completion. The walk
- * misses a single PUT that began before the settings changed but finished after
- * the walk, or during it behind its place or among very many other uploads. No
- * upload is completed with a part outside the bucket's zones, though.
+ * An upload that began before the settings changed asks for another walk when
+ * it ends (recode_copy.h, store_put_close). No multipart upload is completed
+ * with a part outside the bucket's zones.
  *
  * Threads: any.
  */
@@ -48,25 +47,9 @@
 
 #include "base/err.h"
 #include "meta/command/command.h"
+#include "store/objects/recode_note.h"
 
-struct bucket_rule;
-struct store;
-struct meta_bucket;
 struct recode;
-
-/* Returns true if the job still has to walk the bucket to recode its
- * objects. */
-bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
-                   const struct bucket_rule *rule);
-
-/* Makes the job check the code of every object in @bucket once more. */
-int recode_again(struct store *store, const struct meta_bucket *bucket,
-                 struct err *err);
-
-/* If a walk is due or running, makes sure that a whole one follows, even if the
- * bucket's rule then returns to that of the last whole walk. */
-int recode_keep_wanted(struct store *store, const char *bucket,
-                       struct err *err);
 
 /* Which bucket this server is recoding, and how far it has got. */
 struct recode_progress {

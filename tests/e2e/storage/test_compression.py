@@ -10,6 +10,7 @@ import shutil
 
 import pytest
 
+from rig.s3.s3http import head_bytes, read_reply
 from rig.util import MIB, blob, eventually
 
 CHUNK = 8 * MIB
@@ -366,6 +367,20 @@ def test_an_upload_that_was_open_during_the_walk_is_recoded_too(recoder):
     recoded(recoder)
     client.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
     recoded(recoder)
+    check_code(recoder, {"late": body}, "bkt", "3+3")
+
+
+def test_a_put_that_outlasts_the_walk_is_recoded_too(recoder):
+    """No socket holds so much, so the server has begun to store the object."""
+    raw, body = recoder.raw(), blob(5 * CHUNK)
+    with raw.socket() as sock:
+        sock.sendall(head_bytes("PUT", "/bkt/late", raw.signed_head(
+            "PUT", "/bkt/late", [("Content-Length", str(len(body)))])) + body[:-1])
+        recoder.cli("bucket", "set", "bkt", "--ec", "3+3")
+        recoded(recoder)
+        sock.sendall(body[-1:])
+        assert read_reply(sock).status == 200
+    eventually(lambda: policies(recoder, "bkt", "late") == {"3+3"}, timeout=60)
     check_code(recoder, {"late": body}, "bkt", "3+3")
 
 

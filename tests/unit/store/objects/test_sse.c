@@ -18,6 +18,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/threads/workers.h"
 #include "cluster/cluster.h"
 #include "meta/db/meta_db.h"
 #include "meta/read/meta_internal.h"
@@ -64,6 +65,7 @@ static int setup(void **state)
                               .objects = p->w->objects,
                               .meta = must_open(p->dir),
                               .rules = bucket_rules_new(),
+                              .workers = workers_new("test", 1, 16),
                               .master = master_keys_new()};
     p->chunk = sse_room(GEOMETRY_CHUNK_MAX);
     p->size = p->chunk + 3 * AEAD_SEGMENT + 1234;
@@ -80,6 +82,7 @@ static int teardown(void **state)
 {
     struct place *p = *state;
 
+    workers_free(p->store.workers);
     master_keys_free(p->store.master);
     bucket_rules_free(p->store.rules);
     meta_close(p->store.meta);

@@ -1,5 +1,5 @@
 /* recode_note.h: a bucket's note (RECODED) of the rule by which its objects
- * were last rewritten (recode.h).
+ * were last rewritten (store/rewrite/recode.h).
  *
  * A note has the code and the compression, such as "4+2 zstd". The realm and
  * the rules for recoding by age follow, each behind a blank, if there are any.
@@ -31,5 +31,24 @@ bool recode_note_has_compression(const struct store *store,
  */
 int recode_note_set(struct store *store, const struct meta_bucket *bucket,
                     const char *text, struct err *err);
+
+/* Returns true if the job still has to walk the bucket to recode its
+ * objects. */
+bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
+                   const struct bucket_rule *rule);
+
+/* Makes the job check the code of every object in @bucket once more. */
+int recode_again(struct store *store, const struct meta_bucket *bucket,
+                 struct err *err);
+
+/* If a walk is due or running, makes sure that a whole one follows, even if the
+ * bucket's rule then returns to that of the last whole walk. */
+int recode_keep_wanted(struct store *store, const char *bucket,
+                       struct err *err);
+
+/* Calls recode_again unless @bucket still has the rule @used, by which bytes
+ * have just been committed. It never blocks, and logs a failure. */
+void recode_again_if_changed(struct store *store, const char *bucket,
+                             const struct bucket_rule *used);
 
 #endif

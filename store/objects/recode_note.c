@@ -1,10 +1,16 @@
-#include "store/rewrite/recode_note.h"
+#include "store/objects/recode_note.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/err.h"
+#include "base/list.h"
+#include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "base/threads/workers.h"
 #include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/propose.h"
@@ -12,7 +18,6 @@
 #include "meta/tables/buckets/command_record.h"
 #include "meta/tables/buckets/meta_residency.h"
 #include "store/objects/bucket_rules.h"
-#include "store/rewrite/recode.h"
 #include "store/store.h"
 
 const char *recode_note_of(const struct bucket_rule *rule, char *out)
@@ -103,4 +108,59 @@ int recode_again(struct store *store, const struct meta_bucket *bucket,
 int recode_keep_wanted(struct store *store, const char *bucket, struct err *err)
 {
     return REVISION_RETRY(err, renew(store, bucket, true, err));
+}
+
+struct late_write {
+    struct work work;
+    struct store *store;
+    char bucket[META_BUCKET_MAX + 1];
+    struct bucket_rule used;
+};
+
+static bool is_same_place(const struct bucket_rule *a,
+                          const struct bucket_rule *b)
+{
+    return ec_policy_same(a->policy, b->policy) && a->realm == b->realm;
+}
+
+static void warn_of_late_write(const char *bucket, const char *why)
+{
+    log_errf(LOG_WARN, "an object may keep an earlier code or zone", "%s: %s",
+             bucket, why);
+}
+
+static void see_late_write(struct work *work)
+{
+    struct late_write *w = LIST_OF(work, struct late_write, work);
+    struct bucket_rule now;
+    struct err err = {};
+    int rc = bucket_rules_get(w->store, w->bucket, &now, &err);
+
+    if (rc != 0 || !is_same_place(&now, &w->used)) {
+        rc = REVISION_RETRY(&err, renew(w->store, w->bucket, false, &err));
+    }
+    if (rc != 0 && rc != ERR_NO_BUCKET) {
+        warn_of_late_write(w->bucket, err.text);
+    }
+    free(w);
+}
+
+/* The cached rule will do, because a walk waits until that has expired. */
+void recode_again_if_changed(struct store *store, const char *bucket,
+                             const struct bucket_rule *used)
+{
+    struct bucket_rule now;
+
+    if (bucket_rules_known(store, bucket, &now) && is_same_place(&now, used)) {
+        return;
+    }
+    struct late_write *w = mem_alloc(sizeof *w);
+
+    *w = (struct late_write){
+        .work.fn = see_late_write, .store = store, .used = *used};
+    snprintf(w->bucket, sizeof w->bucket, "%s", bucket);
+    if (!workers_run(store->workers, &w->work)) {
+        warn_of_late_write(bucket, "the server is overloaded");
+        free(w);
+    }
 }
