@@ -35,12 +35,15 @@ async function settings(s) {
 // The server checks every entry, page by page, up to a checkpoint that is made for it.
 async function verify(tell, signal) {
   const get = (query) => admin("GET", "audit", { state: "", ...query }, { signal });
-  const { signed } = await get({ sign: "" });
+  const { signed, base } = await get({ sign: "" });
   let page;
   do {
     page = await get({ verify: signed, rotated: "", resume: page?.resume });
     tell(`${count(page.checked ?? 0)} of ${count(signed ?? 0)} entries…`);
   } while (page.resume);
+  if (!page.complete && !page.several_keys && page.base > base) {
+    throw new Error("The oldest entries have expired meanwhile, so verify it again.");
+  }
   return page;
 }
 

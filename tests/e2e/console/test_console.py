@@ -686,6 +686,21 @@ def test_the_audit_log_is_verified_here(page):
     page.sees("signed by")
 
 
+def test_an_expiry_during_the_verification_is_not_shown_as_a_removal(page):
+    page.go("#/audit")
+    page.sees("Founded the cluster")
+    page.driver.execute_script("""
+        const real = window.fetch;
+        window.fetch = async (url, ...more) => {
+            const reply = await real(url, ...more);
+            if (!String(url).includes("verify=")) return reply;
+            window.fetch = real;
+            return Response.json({ ...await reply.json(), base: 1, complete: false, verdict: "entries were removed" });
+        };""")
+    page.press("Verify")
+    page.sees("have expired meanwhile")
+
+
 # ---- when not all is well: tests/cluster/test_console_pages.py has the rest ----
 
 def test_it_says_what_is_wrong_and_what_to_do(page):
