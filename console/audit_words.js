@@ -34,6 +34,7 @@ export const CHANGES = {
   CLOCK_SET_BACK: "Set the store's time back",
   CLUSTER_INIT: "Founded the cluster",
   DELETION_RESUME: "Allowed deletion again",
+  DEVICE_APPROVE: "Approved a machine for the name of a device",
   DEVICE_ENROLL: "Enrolled a device",
   DEVICE_GROUP_PUT: "Saved a group of devices",
   DEVICE_GROUP_REMOVE: "Removed a group of devices",

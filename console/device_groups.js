@@ -1,6 +1,6 @@
 // Groups of devices, and the terms on which a device or a group delivers.
 
-import { admin, stored, vacant } from "./api.js";
+import { admin, may, stored, vacant } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
 import { ask, big, button, card, changed, check, choice, command, crumbs, div, empty, facts, field,
@@ -121,7 +121,8 @@ export async function show([name], signal) {
   }
   if (name) throw new Error(`There is no group "${name}".`);
   return { title: "Groups of devices", content: [
-    head("Devices", button("Create a group", create, "primary")), tabs("Groups"),
+    head("Devices", may("AdminDeviceGroupPut") && button("Create a group", create, "primary")),
+    tabs("Groups"),
     groups.length > 0 ? filtered("Groups", [["Group"], ["Devices", "number"],
       ["Overdue", "number"], ["Backlog", "number"], ["Writes to", "long"]],
     groups.map((g) => ({ name: g.name, cells: [

@@ -1,9 +1,10 @@
 // Devices at the edge: who waits, who is silent, whose clock is wrong.
 
-import { admin, adminMaybe } from "./api.js";
+import { admin, adminMaybe, may } from "./api.js";
 import { newestObjects, recentReadings } from "./device_data.js";
 import { allGroups, keyList, showCode, tabs, termFields, termsOf, warnOfPattern } from "./device_groups.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
+import { approveButton, isWaiting, waitingCard } from "./device_waiting.js";
 import { aside, ask, badge, big, button, card, caution, changed, choice, crumbs, Declined, div,
   empty, facts, field, h, head, hint, notice, pageOf, para, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
@@ -15,6 +16,7 @@ const isChangingHands = (d) => ["changing", "refused"].includes(d.handover_state
 // What needs somebody's eye, as [level, text]; the first counts.
 function state(d, now) {
   const r = d.report ?? {};
+  if (isWaiting(d)) return ["warn", `${d.state === "revoked" ? "revoked, " : ""}waiting for approval`];
   if (d.state === "revoked") return ["off", "revoked"];
   if (d.state === "new") {
     return d.code_expires_ms > now ? ["warn", "not enrolled yet"]
@@ -25,6 +27,7 @@ function state(d, now) {
   if (!d.seen_ms) return ["warn", "never seen"];
   if (r.damaged > 0) return ["bad", `lost ${some(r.damaged, "object")} to damage`];
   if (r.shed > 0) return ["bad", `${r.lost_files ? "lost or " : ""}dropped ${some(r.shed, "object")}`];
+  if (d.waiting?.length > 0) return ["warn", "another machine asks for its name"];
   if (d.overdue) return ["warn", "offline for longer than usual"];
   if (r.delivery_error) return ["warn", "cannot deliver"];
   if (d.policy_state === "foreign") return ["warn", "follows an unknown policy"];
@@ -134,9 +137,10 @@ async function one(name, signal) {
     head(name, badge(...state(d, now)),
       keeps && h("a", { class: "button", href: pageOf("recordings", name) }, "Recordings"),
       h("a", { class: "button", href: pageOf("devices", name, "objects") }, "Newest objects"),
-      button("Change group", () => move(d).catch(told)),
-      d.state === "revoked" ? button("Remove", () => remove(name))
-        : button("Revoke", () => revoke(name))),
+      may("AdminDeviceMove") && button("Change group", () => move(d).catch(told)),
+      d.state === "revoked" ? may("AdminDeviceRemove") && button("Remove", () => remove(name))
+        : may("AdminDeviceRevoke") && button("Revoke", () => revoke(name))),
+    waitingCard(d),
     d.state === "enrolled" && !d.seen_ms && notice({ level: "warn",
       title: "This device has never reported.",
       advice: "Check that “godwit-edge run” is running on it. “godwit-edge status” on the " +
@@ -207,7 +211,8 @@ found.map(({ d, is }) => [
   d.report?.oldest_ms ? ago(d.report.oldest_ms, now) : "",
   d.report ? skew(d.report.skew_ms) : "",
   d.report ? size(d.report.flash_bytes ?? 0) : "",
-  [d.settings.policy?.keeps && h("a", { href: pageOf("recordings", d.name),
+  [d.waiting?.length === 1 && approveButton(d, d.waiting[0]),
+    d.settings.policy?.keeps && h("a", { href: pageOf("recordings", d.name),
     "aria-label": `Recordings of ${d.name}` }, "Recordings"),
   h("a", { href: pageOf("devices", d.name, "objects"),
     "aria-label": `Newest objects of ${d.name}` }, "Objects")]]));
@@ -240,7 +245,7 @@ export async function search([words = ""], signal) {
   draw(ROWS);
 
   return { title: "Devices", content: [
-    head("Devices", button("Add a device", enroll, "primary")), tabs("Devices"),
+    head("Devices", may("AdminDevicePut") && button("Add a device", enroll, "primary")), tabs("Devices"),
     devices.length > 0 ? [div("search", which, find), h("div", {}, more, body)]
       : empty("No devices yet", para("Devices run ", h("code", {}, "godwit-edge"),
         ", which encrypts objects, keeps them through power cuts and days offline, ",

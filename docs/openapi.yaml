@@ -1986,6 +1986,29 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "404": {$ref: "#/components/responses/Error"}
+  /-/devices/approve:
+    post:
+      operationId: AdminDeviceApprove
+      tags: [devices]
+      summary: Give a device's name and settings to the machine that waits for them
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: fingerprint, in: query, description: "That of the machine. It is required if several wait", schema: {type: string}}
+      responses:
+        "200":
+          description: The machine, with the device's name. The device's former key is refused
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Waiting"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/devices/metrics:
+    get:
+      operationId: AdminDeviceMetrics
+      tags: [devices]
+      summary: For Prometheus, the series of the groups and devices that the caller's right covers
+      responses:
+        "200": {$ref: "#/components/responses/Text"}
   /-/devices/revoke:
     post:
       operationId: AdminDeviceRevoke
@@ -3343,12 +3366,23 @@ components:
         state: {enum: [new, enrolled, revoked]}
         overdue: {type: boolean, description: "It has been silent for longer than overdue_after_ms"}
         overdue_after_ms: {type: integer}
+        waiting: {type: array, items: {$ref: "#/components/schemas/Waiting"}}
         policy_state: {enum: [current, behind, foreign], description: "Whether it has applied the policy in its settings, has yet to, or follows one that the store does not have"}
         handover_state: {enum: [none, changing, refused, done], description: "While it is changing or refused, the settings are the new owner's, and the data is the former one's"}
         key_sha256: {type: string, description: "Of its public key, as the order of a handover names it; empty until it enrols"}
         policy: {type: string, description: "What S3 lets it do, an IAM policy"}
         settings: {$ref: "#/components/schemas/DeviceSettings"}
         report: {anyOf: [{$ref: "#/components/schemas/Report"}, {type: "null"}]}
+    Waiting:
+      description: A machine that has a group's code, and asks for the name of a known device
+      type: object
+      required: [fingerprint, since_ms, contested]
+      properties:
+        fingerprint: {type: string, description: "The beginning of its key's SHA-256, which its log shows too"}
+        address: {type: string, description: "Only with code_group"}
+        code_group: {type: string, description: "The group of its code, if the caller's right covers that"}
+        since_ms: {$ref: "#/components/schemas/Ms"}
+        contested: {type: boolean, description: "The device has reported since, so this is another machine"}
     Periods:
       description: "Up to 32 of [from_ms, to_ms], in order. In holdings, a third number gives the bytes"
       type: array

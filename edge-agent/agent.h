@@ -64,7 +64,7 @@ struct agent_config {
     char *region;
     char *s3_ca;
     bool snowball;
-    char *code, *name;
+    char *code, *name, *name_file;
     char *backlog;
     bool insecure;
     bool newest_first;

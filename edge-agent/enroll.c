@@ -26,6 +26,7 @@
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/proxy.h"
 #include "edge-agent/link/uplink.h"
+#include "edge-agent/name_file.h"
 #include "edge-agent/sync/answer_error.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
@@ -483,6 +484,10 @@ static int read_options(struct enrolment *e, const struct agent_config *c,
         return err_set(err, ERR_BAD_INPUT,
                        "--backlog \"%s\": must be move or drop", c->backlog);
     }
+    if (c->name != nullptr && c->name_file != nullptr) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--name-file: cannot be combined with --name");
+    }
     e->has_proxy = c->proxy != NULL;
     code = e->has_proxy ? proxy_parse(c->proxy, &e->proxy, err) : 0;
     if (code == 0) {
@@ -517,11 +522,16 @@ int enroll(const struct agent_config *c, enum enroll_mode mode,
         .only_ask = mode == ENROLL_ONLY_ASK,
         .own_recipients = &c->recipient,
         .name = c->name};
-    char mark[OBEDIENCE_MARK_TEXT];
+    char mark[OBEDIENCE_MARK_TEXT], named[NAME_FILE_NAME_MAX + 1];
     const char *data = c->data;
     struct folder_lock lock = {0};
     int code = read_options(&e, c, err);
 
+    /* The file may appear later in the boot, so enroll_check leaves it out. */
+    if (code == 0 && c->name_file != nullptr) {
+        code = name_file_read(c->name_file, named, err);
+        e.name = named;
+    }
     if (code == 0) {
         code = fs_mkdirs(data, err);
     }

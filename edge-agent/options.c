@@ -169,6 +169,9 @@ const struct config_row agent_table[] = {
     {"name", CONFIG_STRING, AT(name), NULL, 0, 0, "NAME",
      "enroll: the device's name, if the code is for a group. By default the "
      "cluster chooses one."},
+    {"name-file", CONFIG_STRING, AT(name_file), NULL, 0, 0, "FILE",
+     "enroll: take that name from a file, such as the serial number in "
+     "/proc/device-tree/serial-number."},
     {"backlog", CONFIG_STRING, AT(backlog), NULL, 0, 0, "move|drop",
      "enroll: what to do with buffered objects that are not addressed to the "
      "device's new bucket and prefix. \"move\" delivers them to the new "

@@ -114,7 +114,8 @@ bool decision_gives_rights(const char *action)
         const char *verb = after(op, nouns[i]);
         if (verb != NULL) {
             return !text_ieq(verb, "s") && !text_ieq(verb, "Groups") &&
-                   !text_ieq(verb, "Updates") && !text_ieq(verb, "Parcels");
+                   !text_ieq(verb, "Updates") && !text_ieq(verb, "Parcels") &&
+                   !text_ieq(verb, "Metrics") && !text_ieq(verb, "Rollouts");
         }
     }
     return text_ieq(op, "Catalogue") || is_only_for_root(action);

@@ -4,6 +4,7 @@
 
 #include "base/json/json_tree.h"
 #include "base/text.h"
+#include "policy/device_actions.h"
 #include "policy/pattern.h"
 #include "policy/s3_actions.h"
 
@@ -18,6 +19,10 @@ bool iam_scope_can_name(const char *resource, const char *action)
     size_t head = strcspn(resource, "*?$"), len = strlen(arn);
     bool slash = resource[strcspn(resource, "/$")] == '/';
 
+    if (head > 0 && device_action_is_of_groups(action)) {
+        arn = DEVICE_GROUP_ARN;
+        len = strlen(arn);
+    }
     if (strncmp(resource, arn, head < len ? head : len) != 0) {
         return false;
     }

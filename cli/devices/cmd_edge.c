@@ -14,6 +14,7 @@
 #include "cli/devices/edge_send.h"
 #include "cli/devices/edge_set_policy.h"
 #include "cli/devices/edge_update.h"
+#include "cli/devices/edge_waiting.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/link.h"
@@ -71,6 +72,9 @@ static const struct config_row table[] = {
         "--group and no device name. The new code replaces the group's "
         "previous one. With 0, the previous code is cancelled and no new one "
         "is made."),
+    ROW("fingerprint", STRING, fingerprint, NULL, 0, 0, "HEX",
+        "approve: approve only the machine that has this fingerprint in its "
+        "log. This is required if several wait for the name."),
     ROW("merge", STRING, merge, NULL, 0, 0, "FILE",
         "policy, group, enroll: change only the fields in this JSON object, "
         "and keep the rest ('-' is standard input). A list is replaced whole, "
@@ -297,8 +301,22 @@ static const struct column columns[] = {
     {"UPDATE", 0, ""},
     COLUMNS_END};
 
+static const char *state_of_row(const struct json_node *d)
+{
+    if (edge_is_waiting(d)) {
+        return "waiting";
+    }
+    if (answer_bool(d, "overdue?")) {
+        return "overdue";
+    }
+    return is_unseen(d) ? "unseen" : answer_text(d, "state");
+}
+
 static const char *kind_of_row(const struct json_node *d)
 {
+    if (answer_list(d, "waiting?")->count > 0) {
+        return "devices whose name a machine asks for";
+    }
     if (answer_bool(d, "overdue?")) {
         return "overdue devices";
     }
@@ -326,9 +344,7 @@ static void print_rows(const struct json_node *page)
         }
         table_cells(
             columns, d,
-            STRINGS(answer_bool(d, "overdue?") ? "overdue"
-                    : is_unseen(d)             ? "unseen"
-                                               : answer_text(d, "state"),
+            STRINGS(state_of_row(d),
                     ago(now_ms, answer_u64(d, "seen_ms"), seen),
                     ago(now_ms, answer_u64(d, "report.oldest_ms?"), oldest)));
         fputs(print_update("", d) ? "" : "-", stdout);
@@ -336,6 +352,7 @@ static void print_rows(const struct json_node *page)
             fputs("  changing hands", stdout);
             answer_print_set(d, ": {report.handover_reason?}");
         }
+        edge_waiting_print_note(d);
         answer_print_set(d, "  source down: {report.source_error?}");
         answer_print_set(d, "  cannot deliver: {report.delivery_error?}");
         answer_print_set(d, "  set aside: {report.set_aside_reason?}");
@@ -442,6 +459,7 @@ static void print_device(const struct json_node *d)
                  "puts below    s3://{settings.bucket}/{settings.prefix}\n");
     answer_print_set(d, "group         {settings.group?}\n");
     edge_move_print(d);
+    edge_waiting_print(d);
     answer_print_if(d, "settings.write_only?", "rights        write-only\n");
     print_recipients(d);
     answer_print_set(d, "made          {created_ms:time}\n");
@@ -617,7 +635,7 @@ static int usage(struct err *err)
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, groups, group NAME, keygen FILE, sign "
                    "PROGRAM, update, send, rollouts, fetch, fetches, or "
-                   "(enroll|show|policy|move|revoke|rm) DEVICE");
+                   "(enroll|approve|show|policy|move|revoke|rm) DEVICE");
 }
 
 /* The verbs that take no name. */
@@ -685,6 +703,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(verb, "enroll") == 0) {
         return enroll(o, argv[2], err);
     }
+    if (strcmp(verb, "approve") == 0) {
+        return edge_approve(o, argv[2], err);
+    }
     if (strcmp(verb, "group") == 0) {
         return edge_group_put(o, argv[2], err);
     }
@@ -719,6 +740,9 @@ static const struct cli_verb verbs[] = {
     {"enroll [DEVICE]",
      "Print a code with which a device gets its certificate. The code is on "
      "the last line. Enrolling a device again replaces its identity."},
+    {"approve DEVICE",
+     "Give a device's name and settings to the machine that waits for them, "
+     "such as the same device after it was reflashed."},
     {"revoke DEVICE",
      "Shut a device out at once. It keeps its backlog and can be enrolled "
      "again."},

@@ -30,6 +30,7 @@ struct edge_options {
     char *set, *merge, *group, *limit;
     char *key, *version, *output, *release, *share, *tolerate;
     char *folder, *sources, *store;
+    char *fingerprint;
     char *since, *until, *id, *playlist, *proxy;
     bool urgent, uncertain, again, wait, cancel, objects;
 };

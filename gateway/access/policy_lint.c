@@ -19,6 +19,7 @@
 #include "gateway/http/request.h"
 #include "policy/action_keys.h"
 #include "policy/aws_names.h"
+#include "policy/device_actions.h"
 #include "policy/iam_check.h"
 #include "policy/iam_scope.h"
 #include "policy/iam_statement.h"
@@ -275,7 +276,11 @@ static void say_unfit(const struct statement *s, const char *action)
     const char *name = action + strcspn(action, ":");
 
     name += *name == ':';
-    if (is_of_service(action, STRINGS("godwit:", "admin:"))) {
+    if (device_action_is_of_groups(action)) {
+        flaw =
+            "applies to none of the resources; it needs \"*\" "
+            "or " DEVICE_GROUP_ARN "GROUP";
+    } else if (is_of_service(action, STRINGS("godwit:", "admin:"))) {
         flaw = "applies to none of the resources; it needs \"*\"";
     } else if (is_of_service(action, STRINGS("s3:"))) {
         flaw = s3_action_is_of_objects(name)

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/device_rights.h"
 #include "gateway/access/s3_actions.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/access/s3_context.h"
@@ -519,7 +520,7 @@ static bool may_follow_own_fetches(struct request *r, const char *action)
 {
     return (r->op == S3_OP_AdminFetches || r->op == S3_OP_AdminFetchCancel) &&
            !s3_is_forbidden(r, action) &&
-           s3_may_administer(r, "godwit:AdminFetch");
+           device_rights_admit(r, "godwit:AdminFetch");
 }
 
 /* A dry run changes nothing, so whoever may read policies may have one. Its
@@ -540,8 +541,9 @@ static bool authorize_admin(struct request *r)
         return own_keys_authorize(r, action);
     }
     return (!decision_gives_rights(action) || s3_require_full_key(r)) &&
-           (s3_may_administer(r, action) || may_follow_own_fetches(r, action) ||
-            may_review_policy(r) || deny(r, action, "this cluster"));
+           (device_rights_admit(r, action) ||
+            may_follow_own_fetches(r, action) || may_review_policy(r) ||
+            deny(r, action, "this cluster"));
 }
 
 static bool judge_new(struct request *r, const char *action,

@@ -4,14 +4,19 @@
  * they need no signature. status does.
  */
 #include "gateway/admin/admin.h"
+
+#include <stdlib.h>
+
 #include "base/clock.h"
 #include "base/json/json_write.h"
+#include "base/mem.h"
 #include "base/monitor/alarm.h"
 #include "base/monitor/metrics.h"
 #include "base/text.h"
 #include "base/threads/pool.h"
 #include "cluster/cluster.h"
 #include "erasure/geometry.h"
+#include "gateway/access/device_rights.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/admin_input.h"
 #include "gateway/http/request.h"
@@ -275,12 +280,30 @@ void admin_status_json(struct store *store, const struct health *health,
     json_write_end(w);
 }
 
+/* The alarms of store/devices name devices of any group. */
+static void hide_devices(struct findings *found)
+{
+    for (size_t i = 0; i < found->count; i++) {
+        struct finding *f = &found->items[i];
+
+        if (f->is_alarm && text_starts(f->name, "device")) {
+            free(f->says);
+            f->says = mem_strdup(
+                "This may concern devices that you may not see. godwit edge ls "
+                "shows yours.");
+        }
+    }
+}
+
 int admin_status(struct request *r, struct err *err)
 {
     const char *span = admin_param(r, "history");
     struct health health;
 
     health_take(r->store, &health);
+    if (device_rights_are_limited(r)) {
+        hide_devices(&health.found);
+    }
     admin_status_json(r->store, &health, r->json);
     health_free(&health);
     admin_index_json(r->store, r->json);

@@ -8,6 +8,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/device_rights.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/own_keys.h"
@@ -32,7 +33,7 @@ static bool may_administer(struct request *r, const char *operation)
     bool may;
 
     snprintf(action, sizeof action, "godwit:%s", operation);
-    may = s3_may_administer(r, action);
+    may = device_rights_admit(r, action);
     r->rule = rule;
     return may;
 }

@@ -8,7 +8,8 @@
  * the old certificate ends at once.
  *
  * The code of a group (admin_device_groups.c) creates a device each time, with
- * the name that the device asks for. It never replaces an existing device.
+ * the name that the device asks for. It never replaces an existing device, but
+ * leaves a claim to its name (device_claim.h).
  */
 #include <stdio.h>
 #include <string.h>
@@ -27,6 +28,7 @@
 #include "fleet/former_policy.h"
 #include "fleet/key_id.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_claim.h"
 #include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_prefix.h"
@@ -37,6 +39,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/sealed/edge_open.h"
 #include "gateway/tls_auto.h"
+#include "meta/command/revision.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/identity/access.h"
@@ -360,20 +363,6 @@ static int choose_name(const struct asked *a, const char *group,
     return device_name_check("name", a->name, err);
 }
 
-/* A device that exists is not replaced, but may be asking again. */
-static int validate_place(struct store *store, const char *name,
-                          const struct device_row *row, struct err *err)
-{
-    [[gnu::cleanup(meta_device_free)]] struct meta_device d = {};
-    int rc = meta_device_get(store->meta, name, &d, err);
-
-    if (rc != ERR_NOT_FOUND) {
-        return rc;
-    }
-    return device_prefix_validate(store, name, (const char *)row->settings.data,
-                                  err);
-}
-
 static int propose_join(struct request *r, const struct asked *a,
                         const struct meta_device_group *g, const char *name,
                         struct err *err)
@@ -383,9 +372,11 @@ static int propose_join(struct request *r, const struct asked *a,
                                  &row, err);
 
     if (rc == 0) {
-        rc = validate_place(r->store, name, &row, err);
+        rc = device_prefix_validate(r->store, name,
+                                    (const char *)row.settings.data, err);
     }
     if (rc == 0) {
+        buf_clear(&r->command);
         COMMAND(&r->command, DEVICE_JOIN, .name = bytes_of(name),
                 .policy = bytes_of((const char *)row.iam.data),
                 .settings = bytes_of((const char *)row.settings.data),
@@ -419,44 +410,74 @@ static void ask_for_prefix(struct request *r, const struct meta_device_group *g,
     json_tree_free(defaults);
 }
 
+/* Returns ERR_PRECONDITION if another machine took the name meanwhile. It has
+ * replied if it returns 0. */
+static int admit(struct request *r, const struct asked *a,
+                 const struct meta_device_group *g, const char *name,
+                 struct err *err)
+{
+    [[gnu::cleanup(meta_device_free)]] struct meta_device d = {};
+    int rc = meta_device_get(r->store->meta, name, &d, err);
+    const bool is_known = rc == 0;
+
+    if (!is_known && rc != ERR_NOT_FOUND) {
+        return rc;
+    }
+    if (is_known && memcmp(d.fingerprint, a->key, sizeof a->key) == 0) {
+        return ERR_EXISTS;
+    }
+    if (!is_known && g->code_uses == 0) {
+        return ERR_LIMIT;
+    }
+    rc = check_need(name,
+                    is_known
+                        ? agent_need_of_settings(a->agent, d.settings)
+                        : agent_need_of_policy(a->agent, g->policy, nullptr),
+                    err);
+    if (rc != 0) {
+        return rc;
+    }
+    if (*a->sealed_prefix == '\0' && device_group_seals_names(g)) {
+        ask_for_prefix(r, g, name);
+        return 0;
+    }
+    if (is_known) {
+        const struct device_claimant who = {a->code_hash, a->key,
+                                            a->sealed_prefix};
+
+        return device_claim_answer(r, &d, &who, err);
+    }
+    rc = propose_join(r, a, g, name, err);
+    if (rc == 0) {
+        log_errf(LOG_INFO, "device enrolled", "%s, in group %s", name, g->name);
+        answer_enrolled(r, a, name);
+    }
+    return rc;
+}
+
 static void join(struct request *r, const struct asked *a,
                  const struct meta_device_group *g)
 {
     char name[META_DEVICE_MAX + 1];
     struct err err = {{0}};
-    int rc =
-        g->code_uses == 0 ? ERR_LIMIT : choose_name(a, g->name, name, &err);
+    int rc = choose_name(a, g->name, name, &err);
 
     if (g->code_expires_ms <= r->time_ms) {
         answer_again(r, a, EXPIRED);
         return;
     }
     if (rc == 0) {
-        rc = check_need(
-            name, agent_need_of_policy(a->agent, g->policy, nullptr), &err);
+        rc = REVISION_RETRY(&err, admit(r, a, g, name, &err));
     }
-    if (rc == 0 && *a->sealed_prefix == '\0' && device_group_seals_names(g)) {
-        ask_for_prefix(r, g, name);
-        return;
-    }
-    if (rc == 0) {
-        rc = propose_join(r, a, g, name, &err);
-    }
-    if (rc == 0) {
-        log_errf(LOG_INFO, "device enrolled", "%s, in group %s", name, g->name);
-        answer_enrolled(r, a, name);
-    } else if (rc == ERR_LIMIT) {
+    if (rc == ERR_LIMIT) {
         answer_again(r, a,
                      "the enrolment code has reached its limit of devices: ask "
                      "for a new one");
     } else if (rc == ERR_EXISTS) {
         answer_again(r, a, KEY_TAKEN);
-    } else if (rc == ERR_PRECONDITION) {
-        edge_error(r, 409, "a device named %s exists: choose another --name",
-                   name);
     } else if (rc == ERR_NOT_FOUND) {
         refuse(r, a, rc, &err);
-    } else {
+    } else if (rc != 0) {
         fail(r, rc, &err);
     }
 }

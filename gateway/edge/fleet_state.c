@@ -18,6 +18,7 @@
 #define LAST_FLAG FLEET_UPDATE_FAILED
 /* Anybody may ask for metrics, and computing them reads every device. */
 #define METRICS_FRESH_MS 5000
+constexpr uint64_t METRICS_DEVICES_MAX = 100'000; /* as for --device-metrics */
 
 static const struct {
     const char *name, *field, *help;
@@ -96,6 +97,8 @@ static void read_figures(const struct meta_device *d, uint64_t now_ms,
 /* The state of one walk over the devices. */
 struct census {
     uint64_t now_ms;
+    bool (*shows)(void *arg, const char *group); /* nullptr: all groups */
+    void *arg;
     uint64_t totals[LAST_FLAG + 1];
     bool by_group;
     struct fleet_group *groups; /* in name order */
@@ -173,6 +176,18 @@ static void count_device(struct census *c, const struct meta_device *d)
     free(group);
 }
 
+static bool is_shown(const struct census *c, const struct meta_device *d)
+{
+    if (c->shows == nullptr) {
+        return true;
+    }
+    char *group = device_setting(d, "group");
+    const bool shows = c->shows(c->arg, group);
+
+    free(group);
+    return shows;
+}
+
 static int take_census(struct store *store, bool local, struct census *c,
                        struct err *err)
 {
@@ -181,7 +196,9 @@ static int take_census(struct store *store, bool local, struct census *c,
 
     walk.local = local;
     while ((d = device_walk_next(&walk)) != NULL) {
-        count_device(c, d);
+        if (is_shown(c, d)) {
+            count_device(c, d);
+        }
     }
     return device_walk_close(&walk);
 }
@@ -243,6 +260,14 @@ static void put_metrics(const struct census *c, struct buf *b)
     }
 }
 
+static void census_free(struct census *c)
+{
+    fleet_groups_free(c->groups, c->group_count);
+    for (int f = 0; f < FLEET_FIGURE_COUNT; f++) {
+        buf_free(&c->samples[f]);
+    }
+}
+
 static void renew_metrics(struct store *store, struct buf *text)
 {
     struct census c = {.now_ms = clock_real_ms(),
@@ -253,10 +278,7 @@ static void renew_metrics(struct store *store, struct buf *text)
         buf_clear(text);
         put_metrics(&c, text);
     }
-    fleet_groups_free(c.groups, c.group_count);
-    for (int f = 0; f < FLEET_FIGURE_COUNT; f++) {
-        buf_free(&c.samples[f]);
-    }
+    census_free(&c);
 }
 
 void fleet_metrics(struct store *store, struct buf *out)
@@ -277,4 +299,22 @@ void fleet_metrics(struct store *store, struct buf *out)
         buf_append(out, text.data, text.len);
     }
     pthread_mutex_unlock(&mutex);
+}
+
+int fleet_metrics_of(struct store *store, uint64_t now_ms, struct buf *out,
+                     bool (*shows)(void *arg, const char *group), void *arg,
+                     struct err *err)
+{
+    struct census c = {.now_ms = now_ms,
+                       .shows = shows,
+                       .arg = arg,
+                       .by_group = true,
+                       .devices_left = METRICS_DEVICES_MAX};
+    int rc = take_census(store, false, &c, err);
+
+    if (rc == 0) {
+        put_metrics(&c, out);
+    }
+    census_free(&c);
+    return rc;
 }

@@ -64,5 +64,11 @@ const struct fleet_group *fleet_group_find(const struct fleet_group *groups,
  * --device-metrics, the metrics of groups and devices. They come from the local
  * copy of the catalogue, and are up to 5 seconds old. */
 void fleet_metrics(struct store *store, struct buf *out);
+/* Appends the present metrics of the groups for which @shows is true, and of
+ * their devices. It is asked with "" for the devices without a group. */
+[[nodiscard]] int fleet_metrics_of(struct store *store, uint64_t now_ms,
+                                   struct buf *out,
+                                   bool (*shows)(void *arg, const char *group),
+                                   void *arg, struct err *err);
 
 #endif

@@ -84,6 +84,8 @@ enum route_flag {
     X(GET, "/-/devices", AdminDevices, admin_devices, 0)                       \
     X(POST, "/-/devices", AdminDevicePut, admin_device_put, ROUTE_JSON)        \
     X(POST, "/-/devices/revoke", AdminDeviceRevoke, admin_device_revoke, 0)    \
+    X(POST, "/-/devices/approve", AdminDeviceApprove, admin_device_approve, 0) \
+    X(GET, "/-/devices/metrics", AdminDeviceMetrics, admin_device_metrics, 0)  \
     X(DELETE, "/-/devices", AdminDeviceRemove, admin_device_remove, 0)         \
     X(POST, "/-/devices/policy", AdminDevicePolicy, admin_device_policy,       \
       ROUTE_BODY)                                                              \

@@ -13,6 +13,7 @@
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/command_record.h"
 #include "meta/tables/classes/command_away.h"
+#include "meta/tables/devices/command_claim.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/command_fetch.h"
 #include "meta/tables/erasures/command_erase.h"

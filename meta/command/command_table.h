@@ -178,6 +178,8 @@ enum command_effect {
     X(FOLDERS_FORGET, 173, 15, folders_forget, folders_forget, UPKEEP, FITS, ONE, OTHER) \
     X(SECRETS_REPLACE, 180, 9, secrets_replace, secrets_replace, UPKEEP, FITS, ONE, OTHER) \
     X(REVOCATIONS_MERGE, 185, 11, revocations_merge, revocations_merge, CHANGE, FITS, ONE, OTHER) \
+    X(DEVICE_CLAIM, 186, 15, device_claim, device_claim, UPKEEP, ADDS, ONE, OTHER) \
+    X(DEVICE_APPROVE, 187, 15, device_approve, device_approve, AUDITED, FITS, DEVICE, ACCESS) \
     X(OWED_SKIPPED, 190, 9, owed_told, owed_skipped, UPKEEP, FITS, ONE, OTHER) \
     X(OWED_UNSENT, 191, 9, owed_walk, owed_walk, CHANGE, FITS, ONE, OTHER) \
     X(OWED_LOCK, 192, 11, owed_lock, owed_lock, UPKEEP, FITS, ONE, OTHER) \

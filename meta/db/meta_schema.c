@@ -657,6 +657,15 @@ static const char *const left_folders =
     " bucket INTEGER NOT NULL, name INTEGER NOT NULL,"
     " PRIMARY KEY (bucket, name)) STRICT, WITHOUT ROWID;";
 
+/* Format 18. meta/tables/devices/command_claim.h. Number, created and seen are
+ * the device's when the claim began. */
+static const char *const claims =
+    "CREATE TABLE device_claim ("
+    " name TEXT NOT NULL, fingerprint BLOB NOT NULL, code BLOB NOT NULL,"
+    " number INTEGER NOT NULL, created INTEGER NOT NULL, seen INTEGER NOT NULL,"
+    " since INTEGER NOT NULL, asked INTEGER NOT NULL, address TEXT NOT NULL,"
+    " PRIMARY KEY (name, fingerprint)) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -678,7 +687,7 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&revocations, &rule_locks, &ledger},
     {&lock_setters, &fetches},
     {&proofs, &walks, &erased_copies, &migrations, &left_folders},
-    {nullptr}};
+    {&claims}};
 
 const char *meta_sql_step(int format, int n)
 {

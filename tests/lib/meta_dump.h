@@ -68,6 +68,7 @@ static const char *const dump_queries[] = {
     "SELECT 'delivered', * FROM delivered ORDER BY device, sequence",
     "SELECT 'delivered_mark', * FROM delivered_mark ORDER BY device, sequence",
     "SELECT 'device_group', * FROM device_group ORDER BY name",
+    "SELECT 'device_claim', * FROM device_claim ORDER BY name, fingerprint",
     "SELECT 'device_kept', * FROM device_kept ORDER BY number",
     "SELECT 'fetch', * FROM fetch ORDER BY seq",
     "SELECT 'fetch_member', * FROM fetch_member ORDER BY fetch, name",

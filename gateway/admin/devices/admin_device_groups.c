@@ -14,6 +14,7 @@
 #include "crypto/seal/seal_name.h"
 #include "crypto/tls/pki.h"
 #include "fleet/ended.h"
+#include "gateway/access/device_rights.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/admin_devices.h"
 #include "gateway/admin/devices/enrolment_notices.h"
@@ -148,6 +149,10 @@ int admin_device_group_put(struct request *r, struct err *err)
     if (device_name_check("name", name, err) != 0) {
         return ERR_BAD_INPUT;
     }
+    if (admin_device_require_all(r, "a change of a group's settings", err) !=
+        0) {
+        return admin_device_error(r, ERR_DENIED, err);
+    }
     for (unsigned i = 0; revision_retry(i, &rc, err); i++) {
         struct meta_device_group old = {.defaults = NULL};
 
@@ -231,8 +236,10 @@ int admin_device_groups(struct request *r, struct err *err)
     json_write_u64(r->json, "now_ms", r->time_ms);
     json_write_array(r->json, "groups");
     for (size_t i = 0; i < count && rc == 0; i++) {
-        put_group(r->json, &list[i],
-                  fleet_group_find(sums, sum_count, list[i].name));
+        if (device_rights_cover(r, nullptr, list[i].name)) {
+            put_group(r->json, &list[i],
+                      fleet_group_find(sums, sum_count, list[i].name));
+        }
         meta_device_group_free(&list[i]);
     }
     free(list);
@@ -280,8 +287,11 @@ static int validate_move(struct request *r, const struct meta_device *d,
     [[gnu::cleanup(meta_device_group_free)]] struct meta_device_group g = {};
     int rc = device_handover_validate_idle(d, err);
 
-    if (rc != 0 || *group == '\0') {
+    if (rc != 0) {
         return rc;
+    }
+    if (*group == '\0') {
+        return admin_device_require_all(r, "group: a device without one", err);
     }
     rc = admin_device_group_find(r, group, &g, err);
     return rc != 0 ? rc : device_handover_validate_move(r->store, d, &g, err);

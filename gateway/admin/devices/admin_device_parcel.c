@@ -331,7 +331,11 @@ static int make_offer(struct request *r, struct view *v, struct parcel_offer *o,
                        "bucket, sha256: both are required, the second in "
                        "lower-case hex, to identify the parcel's object");
     }
-    return inspect(r, v, o, err);
+    char *key = device_parcel_key(o, o->sha256);
+    int rc = admin_device_require_object(r, o->bucket, key, err);
+
+    free(key);
+    return rc != 0 ? rc : inspect(r, v, o, err);
 }
 
 /* Returns ERR_BUSY if another request changed the group meanwhile. */

@@ -16,6 +16,7 @@
 #include "fleet/edge_policy.h"
 #include "fleet/ended.h"
 #include "fleet/policy_units.h"
+#include "gateway/access/device_rights.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/redact_names.h"
 #include "gateway/admin/devices/admin_devices.h"
@@ -165,12 +166,7 @@ static int set_for_target(struct request *r, const struct device_change *change,
 {
     const char *name = admin_param(r, "name");
     const char *group = admin_param(r, "group");
-    bool all = admin_boolean(r, "all");
 
-    if ((name != NULL) + (group != NULL) + all != 1) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "name: give exactly one of name, group and all=true");
-    }
     if (r->gateway->tls == NULL) {
         return err_set(err, ERR_PRECONDITION,
                        "policies are signed by the cluster's CA: start the "
@@ -370,6 +366,28 @@ static int take_units(struct request *r, struct err *err)
     return err_wrap(err, policy_units_shorten(&r->document, err), "policy");
 }
 
+/* This comes first, because other refusals tell of the target's devices. */
+static int validate_rights(struct request *r, struct err *err)
+{
+    [[gnu::cleanup(meta_device_free)]] struct meta_device d = {};
+    [[gnu::cleanup(meta_device_group_free)]] struct meta_device_group g = {};
+    const char *name = admin_param(r, "name");
+    const char *group = admin_param(r, "group");
+
+    if ((name != nullptr) + (group != nullptr) + admin_boolean(r, "all") != 1) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "name: give exactly one of name, group and all=true");
+    }
+    if (device_rights_cover_all(r, nullptr)) {
+        return 0;
+    }
+    if (name != nullptr) {
+        return admin_device_find(r, name, &d, err);
+    }
+    return group != nullptr ? admin_device_group_find(r, group, &g, err)
+                            : admin_device_require_all(r, "all: this", err);
+}
+
 int admin_device_policy(struct request *r, struct err *err)
 {
     struct ended ended = {.fields = NULL};
@@ -378,9 +396,9 @@ int admin_device_policy(struct request *r, struct err *err)
     struct json_tree *tree;
     struct buf lines = {0};
     char *own = NULL;
-    int rc = take_units(r, err);
+    int rc = validate_rights(r, err);
 
-    if (rc != 0) {
+    if (rc != 0 || (rc = take_units(r, err)) != 0) {
         return admin_device_error(r, rc, err);
     }
     if (json_tree_read(r->document.data, r->document.len, &tree, err) != 0) {

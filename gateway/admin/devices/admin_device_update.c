@@ -265,6 +265,9 @@ static int offer(struct request *r, const struct meta_device_group *g,
                        "bucket, key: both are required, to identify the object "
                        "that holds the release");
     }
+    if (admin_device_require_object(r, bucket, key, err) != 0) {
+        return ERR_DENIED;
+    }
     o.bucket = mem_strdup(bucket);
     o.key = mem_strdup(key);
     rc = device_offer_inspect(r->store, &o, err);

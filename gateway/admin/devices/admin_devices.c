@@ -21,6 +21,7 @@
 #include "fleet/ended.h"
 #include "fleet/habit.h"
 #include "fleet/obedience.h"
+#include "gateway/access/device_rights.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/enrolment_notices.h"
 #include "gateway/edge/device_handover.h"
@@ -35,6 +36,7 @@
 #include "gateway/s3/sealed/edge_seal_mode.h"
 #include "meta/command/revision.h"
 #include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/meta_claim.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
 #include "store/store.h"
@@ -45,34 +47,11 @@
 
 int admin_device_error(struct request *r, int rc, const struct err *err)
 {
-    return admin_show_error(r, rc == ERR_LIMIT ? ERR_BAD_INPUT : rc, err);
-}
-
-/* Words the result @rc of looking up @name, which may be NULL. */
-static int lookup_result(const char *name, int rc, struct err *err)
-{
-    if (name == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "name: this parameter is required");
+    if (rc == ERR_DENIED) {
+        r->rule = AUDIT_BY_NOBODY;
+        return admin_refuse(r, S3_AccessDenied, "%s", err->text);
     }
-    return rc == ERR_NOT_FOUND ? err_wrap(err, rc, "%.64s", name) : rc;
-}
-
-int admin_device_find(struct request *r, const char *name,
-                      struct meta_device *out, struct err *err)
-{
-    int rc = name != NULL ? meta_device_get(r->store->meta, name, out, err) : 0;
-
-    return lookup_result(name, rc, err);
-}
-
-int admin_device_group_find(struct request *r, const char *name,
-                            struct meta_device_group *out, struct err *err)
-{
-    int rc = name != NULL
-                 ? meta_device_group_get(r->store->meta, name, out, err)
-                 : 0;
-
-    return lookup_result(name, rc, err);
+    return admin_show_error(r, rc == ERR_LIMIT ? ERR_BAD_INPUT : rc, err);
 }
 
 int admin_device_code(struct store *store, struct pki_token *code,
@@ -127,7 +106,7 @@ struct asked {
     struct ended *ended;
 };
 
-static int read_asked(const struct request *r, struct asked *a, struct err *err)
+static int read_asked(struct request *r, struct asked *a, struct err *err)
 {
     int rc = 0;
 
@@ -149,6 +128,11 @@ static int read_asked(const struct request *r, struct asked *a, struct err *err)
     }
     if (rc == 0) {
         rc = device_name_check("name", a->name, err);
+    }
+    /* A device has the rights of its terms, which can name any bucket. */
+    if (rc == 0 && (a->has_terms || a->patch != NULL || a->group == NULL)) {
+        rc = admin_device_require_all(
+            r, "group: a device with other settings than its group's", err);
     }
     if (rc == 0 && a->patch != NULL) {
         bool alone =
@@ -320,12 +304,13 @@ static int store_device(struct request *r, const struct asked *a,
     bool exists = rc == 0;
 
     *enrolled = exists && old.state == META_DEVICE_ENROLLED;
-    if (exists && admin_boolean(r, "new")) {
+    if (exists &&
+        (admin_boolean(r, "new") || !admin_device_is_covered(r, &old))) {
         rc = err_set(err, ERR_PRECONDITION,
                      "name: the device %s already exists", a->name);
     } else if (a->patch != NULL) {
         rc = exists ? make_patched_row(r->store, a, &old, &row, err)
-                    : lookup_result(a->name, rc, err);
+                    : err_wrap(err, rc, "%s", a->name);
     } else if (exists || rc == ERR_NOT_FOUND) {
         rc = make_row(r->store, a, group, exists ? old.settings : "{}", &row,
                       err);
@@ -429,7 +414,7 @@ static const char *policy_state(const struct meta_device *d)
 }
 
 static void device_json(struct request *r, const struct meta_device *d,
-                        struct json_writer *w)
+                        const struct meta_claims *claims)
 {
     static const char *const handover_states[] = {
         [HANDOVER_NONE] = "none",
@@ -437,6 +422,7 @@ static void device_json(struct request *r, const struct meta_device *d,
         [HANDOVER_REFUSED] = "refused",
         [HANDOVER_DONE] = "done"};
     char key[2 * META_FINGERPRINT + 1];
+    struct json_writer *w = r->json;
 
     json_write_object(w, NULL);
     json_write_text(w, "name", d->name);
@@ -453,6 +439,7 @@ static void device_json(struct request *r, const struct meta_device *d,
     json_write_bool(w, "overdue", fleet_is_overdue(d, r->time_ms));
     json_write_u64(w, "floor",
                    meta_device_floor(r->store->meta, d->number, d->floor));
+    admin_device_claims_json(r, meta_claims_of(claims, d->name));
     json_write_text(w, "policy", d->policy);
     json_write_text(w, "policy_state", policy_state(d));
     json_write_text(w, "handover_state",
@@ -465,16 +452,19 @@ static void device_json(struct request *r, const struct meta_device *d,
 
 /* Appends up to @max devices after @from; with a @group, only its members. */
 static int put_devices(struct request *r, const char *from, const char *group,
-                       size_t max, struct json_writer *w, struct err *err)
+                       size_t max, const struct meta_claims *claims,
+                       struct err *err)
 {
     struct device_walk walk = device_walk(r->store->meta, err);
+    const bool sees_all = device_rights_cover_all(r, nullptr);
     const struct meta_device *d;
 
     walk.after = from;
-    walk.page_max = group != NULL ? PAGE : max;
+    walk.page_max = group == NULL && sees_all ? max : PAGE;
     while (max > 0 && (d = device_walk_next(&walk)) != NULL) {
-        if (group == NULL || device_setting_is(d, "group", group)) {
-            device_json(r, d, w);
+        if ((group == NULL || device_setting_is(d, "group", group)) &&
+            (sees_all || admin_device_is_covered(r, d))) {
+            device_json(r, d, claims);
             max--;
         }
     }
@@ -488,35 +478,65 @@ int admin_devices(struct request *r, struct err *err)
     const char *in = admin_param(r, "group");
     struct meta_device_group group = {.policy = NULL};
     struct meta_device one = {.policy = NULL};
+    [[gnu::cleanup(meta_claims_free)]] struct meta_claims claims = {};
     uint64_t max = admin_number(r, "max");
     int rc;
 
     rc = name != NULL ? admin_device_find(r, name, &one, err)
          : in != NULL ? admin_device_group_find(r, in, &group, err)
                       : 0;
+    if (rc == 0) {
+        rc = meta_claims_read(r->store->meta, name, r->time_ms, &claims, err);
+    }
     json_write_u64(r->json, "now_ms", r->time_ms);
     json_write_array(r->json, "devices");
     if (rc == 0 && name != NULL) {
         if (in == NULL || device_setting_is(&one, "group", in)) {
-            device_json(r, &one, r->json);
+            device_json(r, &one, &claims);
         }
     } else if (rc == 0) {
         rc =
-            put_devices(r, admin_param_text(r, "after"), in, max, r->json, err);
+            put_devices(r, admin_param_text(r, "after"), in, max, &claims, err);
     }
     meta_device_free(&one);
     meta_device_group_free(&group);
     return admin_device_error(r, rc, err);
 }
 
+static bool is_group_covered(void *r, const char *group)
+{
+    return device_rights_cover(r, nullptr, group);
+}
+
+int admin_device_metrics(struct request *r, struct err *err)
+{
+    int rc = fleet_metrics_of(r->store, r->time_ms, &r->reply_body,
+                              is_group_covered, r, err);
+
+    return rc != 0 ? rc : admin_reply_raw(r, "text/plain; version=0.0.4");
+}
+
 /* ---- ending ---- */
+
+/* Whoever has the right on all devices can shut one out without reading it. */
+static int validate_target(struct request *r, const char *name, struct err *err)
+{
+    [[gnu::cleanup(meta_device_free)]] struct meta_device d = {};
+    int rc = device_name_check("name", name, err);
+
+    if (rc != 0 || device_rights_cover_all(r, nullptr)) {
+        return rc;
+    }
+    return admin_device_find(r, name, &d, err);
+}
 
 int admin_device_revoke(struct request *r, struct err *err)
 {
     const char *name = admin_param_text(r, "name");
+    int rc = validate_target(r, name, err);
 
-    if (device_name_check("name", name, err) != 0) {
-        return ERR_BAD_INPUT;
+    if (rc != 0) {
+        return admin_device_error(r, rc, err);
     }
     COMMAND(&r->command, DEVICE_REVOKE, .name = bytes_of(name),
             .time_ms = r->time_ms);
@@ -544,9 +564,10 @@ static void warn_of_erasure(struct request *r, const char *name)
 int admin_device_remove(struct request *r, struct err *err)
 {
     const char *name = admin_param_text(r, "name");
+    int rc = validate_target(r, name, err);
 
-    if (device_name_check("name", name, err) != 0) {
-        return ERR_BAD_INPUT;
+    if (rc != 0) {
+        return admin_device_error(r, rc, err);
     }
     warn_of_erasure(r, name);
     COMMAND(&r->command, DEVICE_REMOVE, .name = bytes_of(name));

@@ -8,12 +8,13 @@
 
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
+#include "base/number.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "fleet/agent_needs.h"
 #include "fleet/keep_orders.h"
 #include "fleet/keep_state.h"
-#include "gateway/access/s3_access.h"
+#include "gateway/access/device_rights.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/devices/admin_devices.h"
 #include "gateway/edge/device_handover.h"
@@ -161,10 +162,51 @@ static void write_fetch(struct json_writer *w, const struct meta_fetch *f,
 static const char *whose(struct request *r, const char *action)
 {
     enum audit_rule rule = r->rule;
-    bool sees_all = s3_may_administer(r, action);
+    bool has_right = device_rights_admit(r, action);
 
     r->rule = rule;
-    return sees_all ? "" : r->user->arn;
+    return has_right ? "" : r->user->arn;
+}
+
+/* Returns a time from which @d is surely its present owner's. An enrolment
+ * erases the traces of a handover, and an order's serial is its time. */
+static uint64_t owned_since(const struct meta_device *d)
+{
+    if (handover_is_unconfirmed(device_handover_state(d))) {
+        return UINT64_MAX;
+    }
+    struct json_tree *tree = json_tree_of(d->report);
+    const struct json_node *report = json_tree_root(tree);
+    const uint64_t handed_ms =
+        larger_u64(json_u64_or(report, HANDOVER_SERIAL, 0),
+                   json_u64_or(report, "handover_ms", 0));
+
+    json_tree_free(tree);
+    return larger_u64(handed_ms, larger_u64(d->created_ms, d->enrolled_ms));
+}
+
+/* Returns ERR_NOT_FOUND unless @f is the caller's own, or concerns what the
+ * request's right covers. A device's past is not its next owner's. */
+static int validate_reach(struct request *r, const struct meta_fetch *f,
+                          struct err *err)
+{
+    [[gnu::cleanup(meta_device_free)]] struct meta_device d = {};
+
+    if (strcmp(f->user_arn, r->user->arn) == 0 ||
+        device_rights_cover_all(r, nullptr)) {
+        return 0;
+    }
+    if (f->of_group) {
+        return device_rights_cover(r, nullptr, f->target) ? 0 : ERR_NOT_FOUND;
+    }
+    int rc = meta_device_get(r->store->meta, f->target, &d, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    return admin_device_is_covered(r, &d) && f->created_ms >= owned_since(&d)
+               ? 0
+               : ERR_NOT_FOUND;
 }
 
 static int read_id(const struct request *r, uint64_t *id, struct err *err)
@@ -186,11 +228,16 @@ static int find_fetch(struct request *r, uint64_t id, const char *user_arn,
     size_t count = 0;
     int rc = meta_fetches(r->store->meta, &q, out, &count, err);
 
-    if (rc == 0 && count == 0) {
-        meta_fetches_free(*out, 0);
-        err_set(err, ERR_NOT_FOUND, "id: %s no such request",
+    if (rc != 0) {
+        return rc;
+    }
+    rc = count == 0 ? ERR_NOT_FOUND : validate_reach(r, *out, err);
+    if (rc != 0) {
+        meta_fetches_free(*out, count);
+    }
+    if (rc == ERR_NOT_FOUND) {
+        err_set(err, rc, "id: %s no such request",
                 *user_arn != '\0' ? "you have made" : "there is");
-        return ERR_NOT_FOUND;
     }
     return rc;
 }
@@ -202,11 +249,47 @@ static int show_fetch(struct request *r, uint64_t id, const char *user_arn,
     int rc = find_fetch(r, id, user_arn, after, max + 1, &f, err);
 
     if (rc != 0) {
-        return admin_show_error(r, rc, err);
+        return admin_device_error(r, rc, err);
     }
     write_fetch(r->json, f, max);
     meta_fetches_free(f, 1);
     return 0;
+}
+
+struct page {
+    size_t room;
+    uint64_t last_seq;
+    bool has_more;
+};
+
+/* Writes what the caller may see of one query, and moves q->before on. That
+ * becomes 0 at the end. */
+static int list_some(struct request *r, struct meta_fetch_query *q,
+                     struct page *page, struct err *err)
+{
+    struct meta_fetch *list = nullptr;
+    size_t count = 0;
+    int rc = meta_fetches(r->store->meta, q, &list, &count, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    q->before = count == q->max ? list[count - 1].seq : 0;
+    for (size_t i = 0; i < count && rc == 0 && !page->has_more; i++) {
+        const int reach = validate_reach(r, &list[i], err);
+
+        rc = reach == ERR_NOT_FOUND ? 0 : reach;
+        page->has_more = reach == 0 && page->room == 0;
+        if (reach == 0 && page->room > 0) {
+            json_write_object(r->json, NULL);
+            write_fetch(r->json, &list[i], 1);
+            json_write_end(r->json);
+            page->room--;
+            page->last_seq = list[i].seq;
+        }
+    }
+    meta_fetches_free(list, count);
+    return rc;
 }
 
 static int list_fetches(struct request *r, const char *user_arn, size_t max,
@@ -216,11 +299,10 @@ static int list_fetches(struct request *r, const char *user_arn, size_t max,
                                  .before = INT64_MAX,
                                  .device = admin_param_text(r, "device"),
                                  .group = admin_param_text(r, "group"),
-                                 .max = max + 1};
+                                 .max = larger_u64(max, PAGE) + 1};
     const char *after = admin_param_text(r, "after");
-    struct meta_fetch *list = NULL;
-    size_t count = 0;
-    int rc;
+    struct page page = {.room = max};
+    int rc = 0;
 
     if (*q.device != '\0' && *q.group != '\0') {
         return err_set(err, ERR_BAD_INPUT,
@@ -231,24 +313,17 @@ static int list_fetches(struct request *r, const char *user_arn, size_t max,
         return err_set(err, ERR_BAD_INPUT,
                        "after: must be the member next of an earlier answer");
     }
-    rc = meta_fetches(r->store->meta, &q, &list, &count, err);
-    if (rc != 0) {
-        return rc;
-    }
     json_write_u64(r->json, "now_ms", r->time_ms);
     json_write_array(r->json, "fetches");
-    for (size_t i = 0; i < count && i < max; i++) {
-        json_write_object(r->json, NULL);
-        write_fetch(r->json, &list[i], 1);
-        json_write_end(r->json);
+    while (rc == 0 && q.before > 0 && !page.has_more) {
+        rc = list_some(r, &q, &page, err);
     }
     json_write_end(r->json);
-    if (count > max) {
+    if (page.has_more) {
         json_write_textf(r->json, "next", "%llu",
-                         (unsigned long long)list[max - 1].seq);
+                         (unsigned long long)page.last_seq);
     }
-    meta_fetches_free(list, count);
-    return 0;
+    return rc;
 }
 
 int admin_fetches(struct request *r, struct err *err)
@@ -276,7 +351,7 @@ int admin_kept(struct request *r, struct err *err)
     int rc = admin_device_find(r, admin_param(r, "name"), &d, err);
 
     if (rc != 0) {
-        return admin_show_error(r, rc, err);
+        return admin_device_error(r, rc, err);
     }
     rc = meta_kept_get(r->store->meta, d.number, &kept, err);
     json_write_text(r->json, "name", d.name);
@@ -518,7 +593,7 @@ int admin_fetch(struct request *r, struct err *err)
         rc = propose_ask(r, &a, id, err);
     }
     if (rc != 0) {
-        return admin_show_error(r, rc, err);
+        return admin_device_error(r, rc, err);
     }
     return show_fetch(r, id, "", "", PAGE, err);
 }
@@ -536,7 +611,7 @@ int admin_fetch_cancel(struct request *r, struct err *err)
                         err);
     }
     if (rc != 0) {
-        return admin_show_error(r, rc, err);
+        return admin_device_error(r, rc, err);
     }
     if (f->triggered) {
         rc = admin_refuse(r, S3_PreconditionFailed,

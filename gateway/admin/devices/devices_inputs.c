@@ -73,6 +73,13 @@ ADMIN_INPUTS(AdminDevicePut,
 
 ADMIN_INPUTS(AdminDeviceRevoke, PARAMS(NAME));
 ADMIN_INPUTS(AdminDeviceRemove, PARAMS(NAME));
+ADMIN_INPUTS(AdminDeviceMetrics);
+
+ADMIN_INPUTS(AdminDeviceApprove,
+    PARAMS(
+        NAME,
+        IN_TEXT("fingerprint",
+            "That of the machine. It is required if several wait")));
 
 ADMIN_INPUTS(AdminDeviceMove,
     PARAMS(

@@ -15,6 +15,7 @@
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/users/meta_account.h"
+#include "policy/device_actions.h"
 #include "policy/s3_actions.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_tags.h"
@@ -281,7 +282,9 @@ static int take_action(struct request *r, struct asking *a, struct err *err)
         a->q.kind = DECISION_ACCOUNT;
     } else if ((text_starts(a->action, "godwit:") ||
                 text_starts(a->action, "admin:")) &&
-               strcmp(resource, "*") == 0) {
+               (strcmp(resource, "*") == 0 ||
+                (device_action_is_of_groups(a->action) &&
+                 text_starts(resource, DEVICE_GROUP_ARN)))) {
         a->q.kind = DECISION_CLUSTER;
     } else {
         rc =

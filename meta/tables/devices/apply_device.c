@@ -4,6 +4,8 @@
  * Only the first partition of a catalogue has devices; each has what was
  * delivered to its own keys. So the others take what comes from a number until
  * they are told that it has ended. */
+#include "meta/tables/devices/apply_device.h"
+
 #include <string.h>
 
 #include "base/err.h"
@@ -259,6 +261,21 @@ static int give_number(struct step *s, const uint8_t *fingerprint,
                U64(s->c->time_ms), BLOB_OF(fingerprint, META_FINGERPRINT)));
 }
 
+int device_enrol_anew(struct step *s, struct command_bytes name, uint64_t old,
+                      const uint8_t *fingerprint)
+{
+    int rc = forget(s, old);
+
+    if (rc == 0) {
+        rc = fetch_fail_device(s, name, FETCH_ENROLLED_ANEW);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    s->version = old;
+    return give_number(s, fingerprint, name);
+}
+
 int apply_device_enroll(struct step *s, const struct command_device_enroll *c)
 {
     struct query q = step_query(
@@ -276,17 +293,10 @@ int apply_device_enroll(struct step *s, const struct command_device_enroll *c)
     if (rc == 0 && s->status == 0) {
         rc = judge_key(s, c->fingerprint);
     }
-    if (rc == 0 && s->status == 0) {
-        rc = forget(s, old);
-    }
-    if (rc == 0 && s->status == 0) {
-        rc = fetch_fail_device(s, bytes_of(name), FETCH_ENROLLED_ANEW);
-    }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    s->version = old;
-    return give_number(s, c->fingerprint, bytes_of(name));
+    return device_enrol_anew(s, bytes_of(name), old, c->fingerprint);
 }
 
 int apply_device_key(struct step *s, const struct command_device_key *c)

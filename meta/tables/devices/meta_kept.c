@@ -98,12 +98,12 @@ int meta_orders_local(struct meta *m, const char *device, size_t max,
 
 /* ---- fetches ---- */
 
-#define FETCHES(where)                                                        \
-    "SELECT " ORDER_COLUMNS                                                   \
-    ", seq, target, of_group, triggered, reason,"                             \
-    " user, created, waiting, delivering, done, cancelled, failed, skipped,"  \
-    " incomplete, objects, bytes, pending, pending_bytes, undated FROM fetch" \
-    " WHERE ?1 IN ('', user_arn) AND " where
+#define FETCHES(where)                                                       \
+    "SELECT " ORDER_COLUMNS                                                  \
+    ", seq, target, of_group, triggered, reason,"                            \
+    " user, created, waiting, delivering, done, cancelled, failed, skipped," \
+    " incomplete, objects, bytes, pending, pending_bytes, undated,"          \
+    " user_arn FROM fetch WHERE ?1 IN ('', user_arn) AND " where
 #define PAGE "seq < ?2 ORDER BY seq DESC LIMIT ?3"
 #define MEMBERS                                                               \
     "SELECT name, state, reported, progress FROM fetch_member WHERE fetch = " \
@@ -119,7 +119,7 @@ static void fetch_row(sqlite3_stmt *s, void *row)
              TO(f->failed), TO(f->skipped), TO(f->incomplete),
              TO(f->delivered_objects), TO(f->delivered_bytes),
              TO(f->pending_objects), TO(f->pending_bytes),
-             TO(f->uncertain_objects));
+             TO(f->uncertain_objects), TO(f->user_arn));
 }
 
 static void member_row(sqlite3_stmt *s, void *row)
@@ -139,6 +139,7 @@ static void fetch_drop(void *row)
     struct meta_fetch *f = row;
 
     free(f->user);
+    free(f->user_arn);
     ROWS_FREE(f->members, f->member_count, member_drop);
 }
 

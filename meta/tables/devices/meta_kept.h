@@ -58,7 +58,7 @@ struct meta_fetch {
     char target[META_DEVICE_MAX + 1];
     bool of_group, triggered;
     char reason[META_FETCH_TEXT_MAX + 1];
-    char *user;
+    char *user, *user_arn;
     uint64_t created_ms;
     /* These count devices. Skipped ones are in the group, but no members. */
     uint64_t waiting, delivering, done, cancelled, failed, skipped, incomplete;

@@ -4,6 +4,7 @@ import shlex
 
 import pytest
 
+from rig.access.people import document, statement
 from rig.console import browser as browser_module
 from rig.console import console_fixtures
 from rig.edge import edge_agent
@@ -173,3 +174,27 @@ def test_readings_are_plotted_or_said_to_be_sealed(page, store, tmp_path, seal):
         words = shlex.split(page.text(".command code"))[1:]
         store.cli(*(files.get(word, word) for word in words), "--ca", store.tls_ca)
         assert (tmp_path / "opened").read_bytes() == b'{"<b>volts": 12}'
+
+
+def test_a_customer_sees_only_their_devices_and_approves_a_reflashed_one(page, store, axe, tmp_path):
+    edge(store, "group", "acme", "--bucket", "sensors", "--recipient", AGE)
+    code = edge(store, "enroll", "--group", "acme", "--uses", "1").split()[-1]
+    edge(store, "enroll", "foreign", "--bucket", "sensors", "--recipient", AGE)
+    for card in "first", "second":
+        edge_agent.enroll(tmp_path / card, store.endpoint, code, "--name", "SN-7")
+    (tmp_path / "policy").write_text(document(statement("Allow", "godwit:*", "arn:godwit:devices:::group/acme")))
+    made = json.loads(store.cli("user", "add", "acme", "--account", "root", "--policy", str(tmp_path / "policy"),
+                                "--json", "--ca", store.tls_ca).stdout)
+    page.find("[aria-label='Sign out']").click()
+    page.sign_in(made["access_key"], made["secret_key"])
+    page.go("#/devices")
+    page.sees("waiting for approval", "table .badge.warn")
+    assert "foreign" not in page.text() and "1 device;" in page.text()
+    assert page.look_at("devices/SN-7", "waiting", axe) == []
+    page.find("td button").click()
+    page.sees("127.0.0.1", "dialog")
+    page.press("Approve", "dialog button")
+    page.sees("never seen", ".badge")
+    assert edge_agent.enroll(tmp_path / "second", store.endpoint, code, "--name", "SN-7").returncode == 0
+    page.find("[aria-label='Sign out']").click()
+    page.sign_in(*store.credentials)

@@ -106,10 +106,10 @@ def test_a_code_of_a_group_replaces_no_device(store, tmp_path):
     code = group_code(store, "gates", 2)
     assert join(store, code, tmp_path / "a", "--name", "north").returncode == 0
     before = devices(store)["north"]
-    for name, reason in ("north", "choose another --name"), ("a/b", "name:"), \
+    for name, reason in ("north", "waits for approval"), ("a/b", "name:"), \
             ("..", "name:"):
         assert reason in join(store, code, tmp_path / "b", "--name", name).stderr
-    assert devices(store)["north"] == before
+    assert {**devices(store)["north"], "waiting": []} == before
     # If the answer is lost, the same key asks again, and uses the code once.
     assert join(store, code, tmp_path / "b", "--name", "south").returncode == 0
     os.rename(tmp_path / "b/identity", tmp_path / "b/identity.new")

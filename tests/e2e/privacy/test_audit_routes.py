@@ -22,6 +22,7 @@ NOT_CALLED = {
     "AdminCatalogueResume": "DELETION_RESUME", "AdminSiteTake": "SITE_ITEMS", "AdminRemoteTrust": "REMOTE_PUT_CA",
     "AdminFetch": "FETCH_ASK", "AdminFetchCancel": "FETCH_CANCEL", "AdminDeviceParcelPut": "DEVICE_GROUP_IF",
     "AdminEraseCancel": "ERASE_CANCEL", "AdminClassRemove": "CLASS_PUT", "AdminClockSetBack": "CLOCK_SET_BACK",
+    "AdminDeviceApprove": "DEVICE_APPROVE",
     "AdminEventRetry": "EVENT_RETRY", "AdminEventDrop": "EVENT_DROP", "AdminDeviceUpdatePut": "DEVICE_GROUP_IF",
     "AdminDeviceHandover": "DEVICE_PUT_IF",
 }

@@ -654,6 +654,7 @@ ADMIN = ["Status"] + ["Admin" + name for name in """
     SiteLeave SiteRotate SiteOffer SiteTake SiteInvite Usage LimitSet Audit AuditSet Policy PolicyPut
     PolicyRemove Subject Apply
     Erasures Erase EraseCancel EraseReceipt Devices DevicePut DeviceRemove
+    DeviceApprove DeviceMetrics
     DeviceRevoke DevicePolicy DeviceMove DeviceHandover DeviceGroups DeviceGroupPut DeviceGroupRemove
     DeviceGroupCode DeviceUpdates DeviceUpdatePut DeviceParcels DeviceParcelPut DeviceRollouts
     Fetch Fetches FetchCancel Kept""".split()]

@@ -28,7 +28,7 @@ SEES_TAGS = re.compile(r"s3:GetObject(Version)?(Attributes)?|s3:.*Object(Version
 NEVER_BY_NARROW_KEY = re.compile(
     r"iam:(?!Get|List).*|godwit:Admin(Catalogue|(User|Key)(Put|Remove)"
     r"|Group(Put|Remove|Join|Leave)|Provider(Put|Remove|Map|Test)|Token(Create|Revoke)"
-    r"|Device(Put|Revoke|Remove|Policy|Move|Handover|Group(Put|Remove|Code)|UpdatePut|ParcelPut))")
+    r"|Device(Put|Approve|Revoke|Remove|Policy|Move|Handover|Group(Put|Remove|Code)|UpdatePut|ParcelPut))")
 ON_SITES = re.compile(r"godwit:Admin(Site.+|Apply)")
 
 

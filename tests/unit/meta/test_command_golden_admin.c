@@ -11,6 +11,7 @@
 
 #include "meta/command/revision.h"
 #include "meta/command/values.h"
+#include "meta/tables/devices/command_claim.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/command_fetch.h"
 #include "meta/tables/erasures/command_purge.h"
@@ -689,6 +690,13 @@ static void the_samples_are_those_of_the_golden_file(void **state)
                       .defaults = BYTES("defaults"),
                       .policy = BYTES("policy")},
             .read = (const uint8_t[META_FINGERPRINT]){1}, .time_ms = TIME);
+    sample();
+    COMMAND(out, DEVICE_CLAIM, .name = bytes_of("name"),
+            .address = bytes_of("address"), .code_hash = ID("code"),
+            .fingerprint = ID("key"), .time_ms = TIME);
+    sample();
+    COMMAND(out, DEVICE_APPROVE, .name = bytes_of("name"),
+            .fingerprint = ID("key"), .time_ms = TIME);
     sample();
     assert_samples(GOLDEN);
 }

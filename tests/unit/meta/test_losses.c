@@ -46,6 +46,7 @@ static const char unreported[] =
     " follow.since follow.copied follow.wiped follow.whole proof"
     /* Devices and servers report these about themselves. */
     " delivered delivered_mark device_floor device_report device_kept"
+    " device_claim"
     " server.address server.endpoint server.format server.fingerprint"
     " server.token"
     /* These are fixed when a row is made, or change with a compared column. */
