@@ -73,13 +73,15 @@ def test_a_cut_at_each_step_of_new_sources(tmp_path):
     owner, library = Owner(tmp_path), power_cut.build_library(tmp_path)
     gateway, top = edge_gateway.Gateway(tmp_path), tmp_path / "device"
     top.mkdir()
-    (tmp_path / "log").write_text("a line\n")
     files = {".godwit-sources": f"tail = app={tmp_path}/log\nlines-wait = 10ms\n".encode()}
     post = Post(gateway)
-    device = FakeDevice(top, gateway, "--update-key", owner.public, "--update-trial", "6s")
+    device = FakeDevice(top, gateway, "--update-key", owner.public)
 
     def outcome():
         status = status_of(device)
+        if status.get("parcel") == "trial":  # A delivery ends it.
+            with open(tmp_path / "log", "a") as log:
+                log.write("a line\n")
         return status.get("parcel") in ("current", "failed") and status
 
     try:
