@@ -29,8 +29,8 @@
 
 #define PIECE ((size_t)256 << 10)
 #define STATE_MAX ((size_t)128 << 10) /* it holds an upload's headers */
-#define STREAM_STEP 2000      /* parts of a stream after which they double */
-#define MEMORY_MAX GIB        /* for parts from elsewhere at a time */
+#define STREAM_STEP 2000 /* parts of a stream after which they double */
+#define MEMORY_MAX GIB   /* for parts from elsewhere at a time */
 
 /* ---- parts in parallel ---- */
 
@@ -592,6 +592,32 @@ static bool ends_at(int fd, off_t size)
     return pread(fd, probe, sizeof probe, size - (size > 0)) == (size > 0);
 }
 
+/* A store that serves a folder has each object in the file BUCKET/KEY. */
+static bool may_be_target(const char *path, const char *bucket, const char *key)
+{
+    char *real = realpath(path, nullptr);
+    char *place = mem_printf("/%s/%s", bucket, key);
+    bool may_be = real != nullptr && text_ends(real, place);
+
+    free(real);
+    free(place);
+    return may_be;
+}
+
+/* rclone empties a file before it has read the request that replaces it. */
+static int put_from_memory(const struct upload_options *o, const char *path,
+                           const char *bucket, const char *key, struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf bytes = {};
+    int rc = fs_read(path, o->multipart_min, &bytes, err);
+
+    if (rc == 0) {
+        rc = check_clobber(o, bucket, key, true, err);
+    }
+    return rc != 0 ? rc
+                   : upload_bytes(o, bytes.data, bytes.len, bucket, key, err);
+}
+
 static int send_file(const struct upload_options *o, int fd,
                      const struct stat *st, const char *path,
                      const char *bucket, const char *key, struct err *err)
@@ -603,6 +629,9 @@ static int send_file(const struct upload_options *o, int fd,
     }
     if (!ends_at(fd, st->st_size)) {
         return upload_stream(o, fd, bucket, key, err);
+    }
+    if (st->st_size > 0 && may_be_target(path, bucket, key)) {
+        return put_from_memory(o, path, bucket, key, err);
     }
     body.fd = fd;
     body.size = (uint64_t)st->st_size;

@@ -160,13 +160,13 @@ def test_a_link_to_a_folder_costs_no_object(t, command):
 
 
 @pytest.mark.parametrize("peer", ["rclone"], indirect=True)
-@pytest.mark.parametrize("is_download", [True, False])
-def test_a_move_between_a_file_and_the_server_of_that_file_keeps_it(t, is_download):
+@pytest.mark.parametrize("command, is_download", [("mv", True), ("mv", False), ("cp", False)])
+def test_a_copy_between_a_file_and_the_server_of_that_file_keeps_it(t, command, is_download):
     only_copy, file = blob(20 * MIB), Path(f"served/{t.name}/k").absolute()
     t.write("k")
     (t.dir / "k").write_bytes(only_copy)
     t.must("cp", t.dir / "k", f"{t.far}/k")
-    done = t.order("mv", *((f"{t.far}/k", file) if is_download else (file, f"{t.far}/k")))
+    done = t.order(command, *((f"{t.far}/k", file) if is_download else (file, f"{t.far}/k")))
     assert file.exists() and file.read_bytes() == only_copy
     assert done.returncode == 1 and ("nothing proves" if is_download else "changed") in done.stderr
 
