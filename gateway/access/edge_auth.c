@@ -21,6 +21,7 @@
 #include "gateway/tls_auto.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/identity/access.h"
+#include "store/witness/witness.h"
 
 #define SEQUENCE "x-godwit-sequence"
 #define FLOOR "x-godwit-floor"
@@ -131,7 +132,7 @@ static bool judge_peer(struct request *r, const struct edge_peer *p)
     if (r->time_ms / 1000 >= p->cert.not_after_s) {
         return refuse(r, "the certificate has expired");
     }
-    rc = access_admit_others(r->store, &err);
+    rc = witness_admit_others(r->store->witness, &err);
     if (rc == 0) {
         rc = access_device(r->store, p->cert.device, &r->user, &err);
     }
@@ -235,7 +236,8 @@ bool edge_judge(struct request *r)
     }
     if (enrols) {
         struct err err = {};
-        const bool is_admitted = access_admit_others(r->store, &err) == 0;
+        const bool is_admitted =
+            witness_admit_others(r->store->witness, &err) == 0;
         if (!is_admitted) {
             edge_error(r, 503, "%s", err.text);
         }

@@ -26,6 +26,7 @@
 #include "store/identity/access.h"
 #include "store/identity/key_use.h"
 #include "store/identity/session.h"
+#include "store/witness/witness.h"
 
 #define EVERYWHERE "us-east-1" /* the region of what has none */
 
@@ -260,7 +261,7 @@ bool s3_admit_others(struct request *r)
 {
     struct err err = {};
 
-    return request_ok(r, access_admit_others(r->store, &err), &err);
+    return request_ok(r, witness_admit_others(r->store->witness, &err), &err);
 }
 
 /* A restore may bring back root's stored keys and ended sessions too. Its era

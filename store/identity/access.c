@@ -34,7 +34,6 @@
 #include "store/identity/user_policy.h"
 #include "store/keys/secret.h"
 #include "store/store.h"
-#include "store/witness/witness.h"
 
 _Static_assert(META_ACCESS_KEY_MAX <= ACL_NAME_MAX, "whoever asks can own");
 
@@ -439,11 +438,6 @@ int access_admit_others(const struct store *store, struct err *err)
     const uint64_t revision = meta_access_revision(store->meta);
     enum access_origin origin;
 
-    if (witness_refuses_changes(store->witness)) {
-        return err_set(err, ERR_UNAVAILABLE,
-                       "the store admits only root, because its catalogue is "
-                       "older than its drives; godwit status says what to do");
-    }
     if (atomic_load(&store->access->open_at) == revision + 1) {
         return 0;
     }

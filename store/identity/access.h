@@ -160,8 +160,8 @@ bool access_is_configured(const struct store *store, const char *access_key);
  * there. May wait for other servers. */
 void access_keep_root(const struct store *store);
 
-/* Returns ERR_UNAVAILABLE while only root is admitted, because a restore or a
- * rollback may have brought back withdrawn access. Any other error means that
+/* Returns ERR_UNAVAILABLE while only root is admitted, because a restore may
+ * have brought back withdrawn access. Any other error means that
  * this is not known. */
 [[nodiscard]] int access_admit_others(const struct store *store,
                                       struct err *err);

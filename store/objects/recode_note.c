@@ -15,7 +15,7 @@
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/command_bucket.h"
-#include "meta/tables/buckets/command_record.h"
+#include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/buckets/meta_residency.h"
 #include "store/objects/bucket_rules.h"
 #include "store/store.h"
@@ -61,8 +61,7 @@ int recode_note_set(struct store *store, const struct meta_bucket *bucket,
 {
     struct buf command = {};
 
-    command_config_rewrite(&command, bucket, META_CONFIG_RECODED,
-                           bytes_of(text));
+    meta_config_rewrite(&command, bucket, META_CONFIG_RECODED, bytes_of(text));
     return propose_and_free(store->meta, &command, err);
 }
 

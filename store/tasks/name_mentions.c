@@ -7,7 +7,7 @@
 #include "meta/command/revision.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/command_bucket.h"
-#include "meta/tables/buckets/command_record.h"
+#include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_user.h"
@@ -96,8 +96,8 @@ static int follow_once(struct follow *f, const struct meta_bucket *b,
     buf_clear(&text);
     if (rc == 0 && !e->skips_rules && rules->len > 0 &&
         iam_rename_in_openers(rules->value, rules->len, &f->name, &text)) {
-        command_config_rewrite(&command, b, META_CONFIG_STORE_POLICY,
-                               bytes_of_buf(&text));
+        meta_config_rewrite(&command, b, META_CONFIG_STORE_POLICY,
+                            bytes_of_buf(&text));
         rc = e->propose(e, &command, err);
         bucket_rules_forget(e->store, b->name);
     }

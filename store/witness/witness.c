@@ -16,6 +16,7 @@
 #include "meta/tables/history/command_doubt.h"
 #include "object/drives.h"
 #include "object/object_gc.h"
+#include "store/identity/access.h"
 #include "store/jobs/jobs.h"
 #include "store/mirror/mirror.h"
 #include "store/open/marks.h"
@@ -331,6 +332,16 @@ int witness_begin(struct witness *w, bool mirror_ahead, struct err *err)
     }
     pthread_mutex_unlock(&w->mutex);
     return rc;
+}
+
+int witness_admit_others(struct witness *w, struct err *err)
+{
+    if (witness_refuses_changes(w)) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the store admits only root, because its catalogue is "
+                       "older than its drives; godwit status says what to do");
+    }
+    return access_admit_others(w->store, err);
 }
 
 bool witness_refuses_changes(struct witness *w)

@@ -28,7 +28,7 @@
 #include "gateway/s3/replicas/s3_link.h"
 #include "gateway/s3/s3_class.h"
 #include "gateway/s3/s3_expiry.h"
-#include "meta/tables/buckets/command_record.h"
+#include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/events/event.h"
 #include "meta/tables/replication/command_link.h"
 #include "store/documents/config_judge.h"
@@ -257,8 +257,8 @@ static int replace_link(struct request *r, const struct meta_bucket *before,
                         const struct buf *value, struct err *err)
 {
     buf_clear(&r->command);
-    command_config_rewrite(&r->command, before, META_CONFIG_REPLICATION,
-                           bytes_of_buf(value));
+    meta_config_rewrite(&r->command, before, META_CONFIG_REPLICATION,
+                        bytes_of_buf(value));
     int rc = request_propose_wait(r, nullptr, err);
 
     if (rc == 0) {

@@ -11,8 +11,6 @@
 
 #include "meta/command/command.h"
 
-struct meta_bucket;
-
 /* Records share the table bucket_config with enum meta_config_kind. */
 enum meta_record_kind {
     /* A bucket policy can be replaced like a record. */
@@ -58,11 +56,7 @@ void command_bucket_record(struct buf *out, const char *bucket,
                            const struct buf *value, const char *note,
                            uint64_t time_ms);
 
-/* Appends a BUCKET_CONFIG that replaces the setting which @read has. */
-void command_config_rewrite(struct buf *out, const struct meta_bucket *read,
-                            enum meta_config_kind kind,
-                            struct command_bytes value);
-/* Makes the BUCKET_CONFIG in @out depend on @read in the same way. */
+/* Makes the BUCKET_CONFIG in @out replace only the setting @read. */
 void command_config_replaces(struct buf *out, struct command_bytes read);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "meta/command/revision.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/command_record.h"
 
 int meta_record_get(struct meta *m, const char *bucket,
@@ -110,4 +111,14 @@ int meta_record_change(struct meta *m, const struct meta_record_change *c,
         rc = change_once(m, c, &again, err);
     }
     return rc;
+}
+
+void meta_config_rewrite(struct buf *out, const struct meta_bucket *read,
+                         enum meta_config_kind kind, struct command_bytes value)
+{
+    const struct meta_config *old = &read->config[kind];
+
+    COMMAND(out, BUCKET_CONFIG, .bucket = bytes_of(read->name), .kind = kind,
+            .value = value);
+    command_config_replaces(out, bytes_at(old->value, old->len));
 }

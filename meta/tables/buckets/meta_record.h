@@ -14,6 +14,7 @@
 
 struct err;
 struct meta;
+struct meta_bucket;
 
 /* Appends a bucket's record to @out, or nothing if it has none. Returns
  * ERR_NO_BUCKET if there is no such bucket. */
@@ -56,5 +57,10 @@ struct meta_record_change {
  * or from proposing the command. */
 int meta_record_change(struct meta *m, const struct meta_record_change *c,
                        struct err *err);
+
+/* Appends a BUCKET_CONFIG that replaces the setting which @read has. */
+void meta_config_rewrite(struct buf *out, const struct meta_bucket *read,
+                         enum meta_config_kind kind,
+                         struct command_bytes value);
 
 #endif

@@ -229,8 +229,8 @@ int link_check_set_replaced(struct store *store, const char *bucket,
     command_link_set_flags(value.data,
                            (command_link_flags(c->value) & LINK_EXPIRY) |
                                (is_replaced ? LINK_REPLACED : 0));
-    command_config_rewrite(&command, &b, META_CONFIG_REPLICATION,
-                           bytes_of_buf(&value));
+    meta_config_rewrite(&command, &b, META_CONFIG_REPLICATION,
+                        bytes_of_buf(&value));
     return propose_and_free(store->meta, &command, err);
 }
 

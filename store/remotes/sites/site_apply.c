@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "meta/command/command_decode.h"
 #include "meta/meta.h"
-#include "meta/tables/buckets/command_record.h"
+#include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/replication/meta_link.h"
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/command_account.h"
@@ -515,9 +515,8 @@ static int apply_setting(struct change *c)
         rc = refuse_outdated(c, &bucket.config[kind]);
     }
     if (rc == 0) {
-        command_config_rewrite(&c->command, &bucket,
-                               (enum meta_config_kind)kind,
-                               bytes_at(c->bytes, c->len));
+        meta_config_rewrite(&c->command, &bucket, (enum meta_config_kind)kind,
+                            bytes_at(c->bytes, c->len));
         rc = run(c);
     }
     meta_bucket_free(&bucket);

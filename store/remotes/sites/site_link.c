@@ -113,8 +113,7 @@ static int replace_link(struct store *store, struct linked *l,
 {
     struct buf command = {};
 
-    command_config_rewrite(&command, &l->bucket, META_CONFIG_REPLICATION,
-                           value);
+    meta_config_rewrite(&command, &l->bucket, META_CONFIG_REPLICATION, value);
     int rc = propose_and_free(store->meta, &command, err);
 
     l->is_outdated = rc == ERR_PRECONDITION;
