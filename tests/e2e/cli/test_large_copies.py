@@ -14,6 +14,8 @@ class Claiming(Handler):
     """Its one object is encrypted, and it refuses CopyObject as AWS does."""
 
     def do_HEAD(self):
+        if self.path == "/vault/big" and not self.server.objects:
+            return self.send_error(404)
         self.send_response(200)
         for name, text in {"Content-Length": SIZE, "ETag": '"e-2"', "Content-Type": "a/b", "x-amz-meta-who": "ann",
                            "Last-Modified": "Mon, 01 Jan 2024 00:00:00 GMT", SSE: "AES256"}.items():
