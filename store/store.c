@@ -34,6 +34,7 @@
 #include "store/open/folders.h"
 #include "store/open/open.h"
 #include "store/open/self_test.h"
+#include "store/recovery/revoke_again.h"
 #include "store/remotes/guard/expiry_gate.h"
 #include "store/usage/rates_job.h"
 #include "store/witness/standing.h"
@@ -138,7 +139,8 @@ static int check_history(struct store *store, struct err *err)
     if (rc != 0 || witness_refuses_changes(store->witness)) {
         return rc;
     }
-    return erase_again(store, err);
+    rc = revoke_again(store, err);
+    return rc == 0 ? erase_again(store, err) : rc;
 }
 
 int store_open(struct store *store, struct err *err)

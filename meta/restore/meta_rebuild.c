@@ -30,6 +30,7 @@
 #include "meta/restore/backup_root.h"
 #include "meta/restore/first_log.h"
 #include "meta/restore/going_back.h"
+#include "meta/restore/lost_revocations.h"
 #include "meta/restore/meta_aside.h"
 #include "meta/restore/owners.h"
 #include "meta/restore/replay.h"
@@ -327,6 +328,9 @@ int meta_set_aside(const char *dir, unsigned partitions, char **aside,
         rc = keep_erasures(dir, &s, err);
     }
     survey_free(&s);
+    if (rc == 0 && restore_keeps(RESTORE_REJOIN, CHANGE_REVOCATION)) {
+        rc = lost_revocations_keep(dir, err);
+    }
     if (rc == 0) {
         rc = meta_aside_remember_link(dir, err);
     }

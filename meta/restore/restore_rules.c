@@ -27,8 +27,11 @@ static const struct restore_rule rules[CHANGE_KINDS] = {
     [CHANGE_DESTINATION] = {"The record of the stores to which a bucket has "
                             "replicated, which the receipts of erasures need",
                             {KEPT, KEPT, KEPT, UNDONE}},
-    [CHANGE_ACCESS] = {"Changes of [access](#withdrawn-access), whether they "
-                       "grant or restrict",
+    [CHANGE_REVOCATION] =
+        {"Removals of users, groups, memberships and access keys",
+         {KEPT, KEPT, UNDONE, KEPT}},
+    [CHANGE_ACCESS] = {"All other changes of [access](#withdrawn-access), "
+                       "whether they grant or restrict",
                        {KEPT, KEPT, UNDONE, UNDONE}},
     [CHANGE_OBJECT] = {"Writes and deletions of objects and buckets, except "
                        "for erasures and for what a lock protects",

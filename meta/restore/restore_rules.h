@@ -18,6 +18,7 @@ enum restore_change {
     CHANGE_LOCKED_BUCKET, /* carry.h */
     CHANGE_MASTER_KEY,    /* carry.h and access_take.h */
     CHANGE_DESTINATION,   /* carry.h */
+    CHANGE_REVOCATION,    /* access_take.h, or lost_revocations.h in a rejoin */
     CHANGE_ACCESS,        /* access_take.h */
     /* Nothing keeps these. losses.h reports them. */
     CHANGE_OBJECT,

@@ -13,7 +13,7 @@ import time
 
 import pytest
 
-from rig.access.revoking import GONE, add_user, answer, keys_of
+from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
 from rig.cluster import cluster as cluster_module
 from rig import server as server_module
 from rig.cluster.cluster import Cluster
@@ -280,6 +280,37 @@ def test_a_stopped_server_is_verified_by_itself(three):
     member.start()
     three.settle()
     assert three.raw(1).get("bkt", "k3").status == 200
+
+
+def test_a_server_that_rejoins_brings_the_removals_that_the_survivor_missed(three):
+    first, second, third = three.members
+    for name in ("dismissed", "staying", "/renamed"):
+        add_user(third, name)
+    add_user(third, "leaver", granted=False)
+    until(lambda: answer(third, keys_of("leaver"), "PUT", "own") == "OK")
+    third.cli("group", "add", "writers", "--policy", "writeonly")
+    third.cli("group", "add", "writers", "leaver")
+    until(lambda: answer(third, keys_of("leaver"), bucket="own") == DENIED)
+    third.stop()
+    until(lambda: first.raw().put("bkt", "led", b"").status == 200)
+    add_user(first, "again")
+    for removal in ("user rm dismissed", "user rm again", "group rm writers leaver"):
+        assert first.cli(*removal.split()).returncode == 0
+    iam(first).update_user(UserName="renamed", NewUserName="other")
+    first.kill9()
+    second.kill9()
+    catalogue("recover", "--data", third.data, "--yes")
+    third.start()
+    assert "dismissed" in third.cli("user", "ls").stdout
+    add_user(third, "again")
+    catalogue("rejoin", "--data", first.data, "--yes")
+    first.start()
+    users = third.cli("user", "ls").stdout
+    assert "staying" in users and "dismissed" not in users
+    third.cli("catalogue", "resume", "--yes")
+    answers = [answer(third, keys_of(name)) for name in ("dismissed", "again", "renamed")]
+    assert answers + [answer(third, keys_of("leaver"), bucket="own")] == [GONE, "OK", "OK", DENIED]
+    assert not os.path.exists(f"{first.data}/revoke-again")
 
 
 def test_a_server_that_missed_a_restriction_admits_only_root(three):

@@ -37,7 +37,7 @@ enum revocation_topic {
     REVOCATION_OF_VALUE,
     /* The cluster with this id has shared its users with this one. */
     REVOCATION_OF_CLUSTER,
-    REVOCATION_OF_IDENTITY, /* only releases up to 0.8.0 wrote it */
+    REVOCATION_OF_IDENTITY, /* only in meta/restore/lost_revocations.h */
     /* Like REVOCATION_OF_THING, but without the name of its user or group. A
      * rename revokes the old name, and only a removal revokes this too. */
     REVOCATION_OF_ID,

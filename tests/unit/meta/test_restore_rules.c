@@ -42,7 +42,7 @@ static void the_manual_has_exactly_these_rows(void **state)
 }
 
 /* Each mechanism asks only about the options that concern it, and a rejoin has
- * only one mechanism. */
+ * only two mechanisms. */
 static void no_row_promises_what_no_mechanism_does(void **state)
 {
     (void)state;
@@ -50,11 +50,11 @@ static void no_row_promises_what_no_mechanism_does(void **state)
         const enum restore_outcome *of = restore_rule_of(change)->outcomes;
         bool by_going_back =
             change >= CHANGE_VERSION_LOCK && change <= CHANGE_DESTINATION;
+        bool is_access = change >= CHANGE_REVOCATION && change <= CHANGE_ACCESS;
         assert_true(by_going_back ||
                     of[RESTORE_TO_MOMENT] == of[RESTORE_PLAIN]);
-        assert_true(change == CHANGE_ACCESS ||
-                    of[RESTORE_REVIVING] == of[RESTORE_PLAIN]);
-        assert_true(change == CHANGE_ERASURE ||
+        assert_true(is_access || of[RESTORE_REVIVING] == of[RESTORE_PLAIN]);
+        assert_true(change == CHANGE_ERASURE || change == CHANGE_REVOCATION ||
                     of[RESTORE_REJOIN] == RESTORE_UNDONE);
         assert_true(change < CHANGE_OBJECT ||
                     of[RESTORE_PLAIN] == RESTORE_UNDONE);
