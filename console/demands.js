@@ -17,6 +17,7 @@ const MODE = "retention.mode"; // has a field of its own, below the others
 // value. Whatever else a rule has stays as it is.
 const FIELDS = [
   ["name", "Name", ""], ["prefix", "Prefix", "All objects"],
+  ["pattern", "Or a pattern", "For example fleet/*/cam/"],
   ["retention.minimum", "Keep for at least", "For example 30d or 7y"],
   [MODE],
   ["retention.maximum", "Delete after", "For example 1y"],
@@ -62,8 +63,11 @@ function demandsOf({ retention: r = {}, privacy: { sealing, key, ...privacy } = 
     .filter(Boolean).join("; ") || "nothing";
 }
 
+/** @param {Record<string, any>} rule @param {string} all */
+const keysOf = (rule, all) => rule.pattern ? `pattern ${rule.pattern}` : rule.prefix || all;
+
 /** @param {Record<string, any>} rule */
-const describe = (rule) => `${rule.name} (${rule.prefix || "all objects"}): ${demandsOf(rule)}.`;
+const describe = (rule) => `${rule.name} (${keysOf(rule, "all objects")}): ${demandsOf(rule)}.`;
 
 // The answer of the dry run, in words.
 const effect = (d) => [h("h3", {}, "Effect on stored objects"), [
@@ -115,7 +119,7 @@ function rulesEditor(bucket, policy) {
     write: (rules) => rules.length + Object.keys(more).length === 0 ? ""
       : JSON.stringify({ version, bucket, ...more, rules }, null, 2),
     columns: [["Rule"], ["Prefix"], ["Requires", "long"]],
-    cells: (rule) => [h("b", {}, rule.name), rule.prefix || "All objects", demandsOf(rule)],
+    cells: (rule) => [h("b", {}, rule.name), keysOf(rule, "All objects"), demandsOf(rule)],
     fields, build, review: (...change) => review(bucket, ...change),
     save: (body) => body ? admin("POST", "policy", {}, { body })
       : admin("DELETE", "policy", { bucket }),

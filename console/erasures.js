@@ -1,4 +1,4 @@
-// Erasing for ever, by name, prefix, person or device, and the receipts.
+// Erasing for ever, by name, prefix, pattern, person or device, and the receipts.
 
 import { admin, dryRun, send } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
@@ -19,6 +19,7 @@ function subject({ selector, key, field, value }) {
   if (selector === "device") return `all objects of device ${value}`;
   if (selector === "version") return `one version of ${key}`;
   if (selector === "key") return key;
+  if (selector === "pattern") return `all objects that match the pattern ${key}`;
   return `all objects ${!key || key.endsWith("/") ? "in" : "that begin with"} ${key || "the bucket"}`;
 }
 
@@ -40,9 +41,10 @@ async function begin(bucket) {
     body: [
       await bucketField(bucket),
       field("What to erase", choice("by", [["key", "One object"], ["prefix", "All objects with a prefix"],
+        ["pattern", "All objects that match a pattern, such as fleet/*/cam/"],
         ["device", "All objects of a device"],
         ["subject", "All objects about a person, by metadata"]])),
-      field("Name, prefix, device, or field=value",
+      field("Name, prefix, pattern, device, or field=value",
         { name: "value", required: true },
         "For a person, the value is enough if the bucket's data policy names the field."),
       field("Reason", { name: "reason" }, "The reason appears in the receipt."),

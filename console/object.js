@@ -95,7 +95,7 @@ async function tags(bucket, key, query, check) {
     list[0] ? facts(list) : hint("This object has no tags."));
 }
 
-// Only the server can tell which objects an erasure by subject or device selects.
+// Only the server can tell which objects an erasure by pattern, subject or device selects.
 async function afterHold(bucket, key) {
   const all = may("AdminErasures") && await adminAll("erasures", "erasures", "id").catch(() => null);
   const ids = (all?.erasures ?? []).filter((e) => e.bucket === bucket &&

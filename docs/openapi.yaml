@@ -1441,6 +1441,7 @@ paths:
                   digest: {type: integer, description: "Equal at sites that know the same changes"}
                   shares_rules: {type: boolean, description: "True in a group, once it has been upgraded from release 0.8.0"}
                   can_block_sse_c: {type: boolean, description: "Always true"}
+                  takes_patterns: {type: boolean, description: "True once all its servers can read a rule with a pattern"}
                   owed: {type: integer, description: "Changes that this cluster has yet to send or apply"}
                   unchecked: {type: integer, description: "Buckets whose link to the other sites is yet to be made or checked"}
                   trouble: {type: string}
@@ -1533,6 +1534,7 @@ paths:
         - {name: age, in: query, description: "Of the erasure, in milliseconds", schema: {type: integer, minimum: 0}}
         - {name: selector, in: query, description: "1 version, 2 key, 3 prefix, 4 subject, 5 device", schema: {type: integer, minimum: 1, maximum: 5}}
         - {name: key, in: query, schema: {type: string}}
+        - {name: pattern, in: query, description: "It replaces the prefix in key. Only with selector", schema: {type: string, maxLength: 1024}}
         - {name: selection, in: query, description: "Its digest, as in a device's orders; absent for an export", schema: {type: string}}
         - {name: ca, in: query, description: "The fingerprint of a CA's key. It asks instead for the unfinished erasures of that CA's device, whose prefix is in key. Nothing but bucket or device or key or number may come with it", schema: {type: string}}
         - {name: number, in: query, description: "Of that device. Only with ca", schema: {type: integer, minimum: 0}}
@@ -1814,6 +1816,7 @@ paths:
         - {name: version, in: query, description: "Only with key", schema: {type: string}}
         - {name: hide-older, in: query, allowEmptyValue: true, description: "Let no older version become current. Only with version or without key", schema: {type: boolean}}
         - {name: prefix, in: query, schema: {type: string, maxLength: 1024}}
+        - {name: pattern, in: query, description: "Folders, of which each * stands for any one, such as fleet/*/cam/", schema: {type: string, maxLength: 1024}}
         - {name: field, in: query, description: "A name of metadata", schema: {type: string, maxLength: 128}}
         - {name: value, in: query, description: "It belongs to field. An empty value selects the objects whose field is empty", schema: {type: string, maxLength: 1024}}
         - {name: subject, in: query, description: "A value of the metadata that the bucket's policy names", schema: {type: string, minLength: 1, maxLength: 1024}}
@@ -3344,7 +3347,7 @@ components:
                  versions, keys_destroyed, bytes, sha256, state, held, retained, until_ms, clean, unclean,
                  aside]
       properties:
-        selector: {enum: [version, key, prefix, subject, device]}
+        selector: {enum: [version, key, prefix, pattern, subject, device]}
         state: {enum: [running, blocked, done, cancelled]}
         shared: {type: integer, description: "When asked by id: how many of the first 10,000 were shared with a copy, which then still had key and bytes"}
         shared_then_erased: {type: integer, description: "Those of shared whose last copy the same request is recorded to have erased"}

@@ -9,16 +9,16 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/s3/key_scope.h"
 #include "base/text.h"
 #include "crypto/prim.h"
 #include "fleet/periods.h"
 #include "policy/subject_match.h"
 
 static const char *const kinds[KEEP_SELECTOR_KINDS] = {
-    [KEEP_BY_PREFIX] = "prefix",
-    [KEEP_BY_KEY] = "key",
-    [KEEP_BY_DELIVERED_KEY] = "delivered",
-    [KEEP_BY_SUBJECT] = "subject",
+    [KEEP_BY_PREFIX] = "prefix",           [KEEP_BY_KEY] = "key",
+    [KEEP_BY_DELIVERED_KEY] = "delivered", [KEEP_BY_SUBJECT] = "subject",
+    [KEEP_BY_PATTERN] = "pattern",
 };
 
 /* ---- selecting objects ---- */
@@ -40,6 +40,8 @@ struct keep_selector keep_selector_of(enum keep_selector_kind kind,
     hash(whole, strlen(whole), s.digest);
     if (kind == KEEP_BY_PREFIX) {
         s.length = (uint16_t)strlen(whole);
+    } else if (kind == KEEP_BY_PATTERN) {
+        s.length = key_pattern_shape(text);
     }
     free(whole);
     return s;
@@ -107,8 +109,30 @@ static bool begins_with(struct keep_candidate *c, size_t length,
     return memcmp(known.digest, digest, KEEP_DIGEST) == 0;
 }
 
+static bool matches(const struct keep_selector *s, const struct buf *name)
+{
+    [[gnu::cleanup(buf_free)]] struct buf pattern = {};
+    const uint8_t *slash =
+        name->len > 0 ? memchr(name->data, '/', name->len) : nullptr;
+    uint8_t digest[KEEP_DIGEST];
+
+    if (slash == nullptr) {
+        return false;
+    }
+    buf_append(&pattern, name->data, (size_t)(slash - name->data) + 1);
+    if (!key_pattern_of(slash + 1, name->len - pattern.len, s->length,
+                        &pattern)) {
+        return false;
+    }
+    hash(pattern.data, pattern.len, digest);
+    return memcmp(digest, s->digest, KEEP_DIGEST) == 0;
+}
+
 bool keep_selects(const struct keep_selector *s, struct keep_candidate *c)
 {
+    if (s->kind == KEEP_BY_PATTERN) {
+        return matches(s, &c->name);
+    }
     if (s->kind == KEEP_BY_PREFIX) {
         return begins_with(c, s->length, s->digest);
     }
@@ -184,6 +208,8 @@ static void write_selector(struct json_writer *w, const struct keep_selector *s)
     json_write_text(w, kinds[s->kind], text_hex(s->digest, KEEP_DIGEST, hex));
     if (s->kind == KEEP_BY_PREFIX) {
         json_write_u64(w, "length", s->length);
+    } else if (s->kind == KEEP_BY_PATTERN) {
+        json_write_u64(w, "shape", s->length);
     }
 }
 
@@ -236,16 +262,18 @@ void keep_erasures_write(struct json_writer *w, const struct keep_erasures *e)
 
 static bool read_selector(const struct json_node *n, struct keep_selector *s)
 {
-    uint64_t length = json_u64_or(n, "length", 0);
-
     for (unsigned kind = 0; kind < KEEP_SELECTOR_KINDS; kind++) {
         const char *hex = json_text_or(n, kinds[kind], NULL);
 
         if (hex != NULL) {
+            bool is_pattern = kind == KEEP_BY_PATTERN;
+            uint64_t length =
+                json_u64_or(n, is_pattern ? "shape" : "length", 0);
+
             s->kind = (enum keep_selector_kind)kind;
             s->length = (uint16_t)length;
-            return length <= KEEP_NAME_MAX &&
-                   (length > 0) == (kind == KEEP_BY_PREFIX) &&
+            return length <= (is_pattern ? UINT16_MAX : KEEP_NAME_MAX) &&
+                   (length > 0) == (is_pattern || kind == KEEP_BY_PREFIX) &&
                    text_unhex(hex, strlen(hex), s->digest, KEEP_DIGEST);
         }
     }

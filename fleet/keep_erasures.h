@@ -28,6 +28,8 @@ struct json_writer;
 
 /* ---- selecting objects ---- */
 
+#define KEEP_PATTERNS_RELEASE "0.9.0"
+
 enum keep_selector_kind {
     KEEP_BY_PREFIX,
     KEEP_BY_KEY,
@@ -35,12 +37,14 @@ enum keep_selector_kind {
      * that were delivered, and so would never be sent again. */
     KEEP_BY_DELIVERED_KEY,
     KEEP_BY_SUBJECT,
+    KEEP_BY_PATTERN, /* Agents before KEEP_PATTERNS_RELEASE refuse it. */
     KEEP_SELECTOR_KINDS
 };
 
 struct keep_selector {
     enum keep_selector_kind kind;
-    uint16_t length; /* of a prefix, with "BUCKET/"; else 0 */
+    /* Of a prefix, with "BUCKET/"; the shape of a pattern; else 0. */
+    uint16_t length;
     uint8_t digest[KEEP_DIGEST];
 };
 

@@ -436,6 +436,9 @@ struct meta_list_query {
     /* Lists versions as meta_version_get_whole gives them, but sets no
      * @is_erased. */
     bool whole;
+    /* If set, only the keys that match it (base/s3/key_scope.h) are listed, and
+     * the others are not read. */
+    const char *pattern;
 };
 
 struct meta_list_entry {

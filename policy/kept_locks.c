@@ -6,7 +6,6 @@
 #include "base/buf.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
-#include "base/text.h"
 #include "policy/store_policy.h"
 
 enum namesakes {
@@ -40,13 +39,12 @@ static bool has_rule(const struct store_policy *p, const char *name)
 
 /* Where rules overlap, the longest minimum has the strictest mode. */
 static bool overlaps_compliance(const struct store_policy *p,
-                                const char *prefix)
+                                struct key_scope keys)
 {
     for (size_t i = 0; i < p->count; i++) {
         const struct store_rule *r = &p->rules[i];
         if (r->mode == STORE_MODE_COMPLIANCE &&
-            (text_starts(prefix, r->prefix) ||
-             text_starts(r->prefix, prefix))) {
+            key_scope_overlaps(keys, r->keys)) {
             return true;
         }
     }
@@ -59,8 +57,8 @@ static bool is_lowered(const struct merge *m, const struct store_rule *rule)
 
     return namesake != NULL && namesake->minimum_ms != 0 &&
            namesake->minimum_ms < rule->minimum_ms &&
-           text_starts(rule->prefix, namesake->prefix) &&
-           !overlaps_compliance(m->old, rule->prefix);
+           key_scope_has(namesake->keys, rule->sample) &&
+           !overlaps_compliance(m->old, rule->keys);
 }
 
 static bool is_kept(const struct merge *m, const struct store_rule *rule)
@@ -100,6 +98,7 @@ static void write_lock(struct merge *m, const struct json_node *rule,
     write_name(m, json_text_or(rule, "name", ""));
     copy(&m->w, json_at(rule, "about"));
     copy(&m->w, json_at(rule, "prefix"));
+    copy(&m->w, json_at(rule, "pattern"));
     json_write_object(&m->w, "retention");
     copy(&m->w, json_at(rule, "retention.hold"));
     if (with_minimum) {

@@ -32,6 +32,13 @@ static bool has_url_escape(const char *text)
     return false;
 }
 
+#define NO_VARIABLES "no variable in it is expanded, so write its value"
+
+static bool has_variable(const char *text)
+{
+    return strstr(text, "${") != nullptr || strstr(text, "{{") != nullptr;
+}
+
 /* Returns what follows the parts of an address that are no part of a key. */
 static const char *skip_address(const char *prefix, const char *folder)
 {
@@ -52,11 +59,16 @@ static void correct_prefix(const struct search *s, const char *prefix,
     const char *key = skip_address(prefix, s->folder);
     size_t len = strcspn(key, "*");
 
-    if (strstr(prefix, "${") != nullptr || strstr(prefix, "{{") != nullptr) {
-        buf_str(advice, "no variable in it is expanded, so write its value");
+    if (has_variable(prefix)) {
+        buf_str(advice, NO_VARIABLES);
+    } else if (key_pattern_validate(key, nullptr) == 0) {
+        buf_str(advice, "its * is no wildcard, so write \"pattern\": ");
+        json_write_quoted(advice, key);
+        buf_str(advice, " instead");
     } else if (key[len + strspn(key + len, "*")] != '\0') {
         buf_str(advice,
-                "its * is no wildcard, so write a rule for each folder");
+                "its * is no wildcard; only a \"pattern\" such as "
+                "\"fleet/*/cam/\" has those, for whole folders");
     } else if (key != prefix || key[len] == '*' || has_url_escape(key)) {
         struct buf meant = {};
 
@@ -75,6 +87,37 @@ static void correct_prefix(const struct search *s, const char *prefix,
     }
 }
 
+static void correct_pattern(const struct search *s, const char *pattern,
+                            struct buf *advice)
+{
+    const char *key = skip_address(pattern, s->folder);
+
+    if (has_variable(pattern)) {
+        buf_str(advice, NO_VARIABLES);
+    } else if (key != pattern) {
+        buf_str(advice, "it begins where keys do, so write ");
+        json_write_quoted(advice, key);
+    } else if (has_url_escape(pattern)) {
+        buf_str(advice, "it is no URL, so write its % escapes as characters");
+    } else if (store_policy_hides(s->policy, pattern)) {
+        buf_str(advice,
+                "names are sealed there, and no pattern can name a sealed "
+                "folder");
+    }
+}
+
+static bool is_in_own_folder(const struct search *s, struct key_scope keys)
+{
+    if (!text_starts(keys.text, s->folder) ||
+        strpbrk(keys.text, keys.is_pattern ? "{%" : "*{%") != nullptr) {
+        return false;
+    }
+    return keys.is_pattern
+               ? !store_policy_hides(s->policy, keys.text)
+               : store_policy_readable(s->policy, keys.text,
+                                       strlen(keys.text)) == nullptr;
+}
+
 static int find_in_prefix(const struct search *s, const struct store_rule *rule,
                           const struct store_rule *old, struct err *err)
 {
@@ -85,24 +128,23 @@ static int find_in_prefix(const struct search *s, const struct store_rule *rule,
         (old->minimum_ms != 0 || rule->minimum_ms == 0)) {
         return 0;
     }
-    correct_prefix(s, rule->prefix, &advice);
+    if (rule->keys.is_pattern) {
+        correct_pattern(s, rule->keys.text, &advice);
+    } else {
+        correct_prefix(s, rule->keys.text, &advice);
+    }
     if (advice.len == 0) {
         return 0;
     }
-    buf_printf(&text, "rules[%td].prefix: ", rule - s->policy->rules);
-    json_write_quoted(&text, rule->prefix);
+    buf_printf(&text, "rules[%td].%s: ", rule - s->policy->rules,
+               key_scope_kind(rule->keys));
+    json_write_quoted(&text, rule->keys.text);
     buf_printf(&text, " would match no key: %s", (char *)advice.data);
     /* A bucket that has a folder of its own name can get more keys in it. */
-    bool is_own_folder = text_starts(rule->prefix, s->folder) &&
-                         strpbrk(rule->prefix, "*{%") == nullptr &&
-                         store_policy_readable(s->policy, rule->prefix,
-                                               strlen(rule->prefix)) == nullptr;
+    const struct key_scope unless =
+        is_in_own_folder(s, rule->keys) ? key_prefix(s->folder) : rule->keys;
 
-    return s->fn(
-        s->arg,
-        &(struct policy_slip){(char *)text.data,
-                              is_own_folder ? s->folder : rule->prefix},
-        err);
+    return s->fn(s->arg, &(struct policy_slip){(char *)text.data, unless}, err);
 }
 
 /* ---- durations ---- */
@@ -134,7 +176,7 @@ static int find_in_durations(const struct search *s,
             "for minutes, or \"%llud\" for months",
             rule - s->policy->rules, durations[i].path, n,
             (n * 1461 + 47) / 48);
-        int rc = s->fn(s->arg, &(struct policy_slip){text, nullptr}, err);
+        int rc = s->fn(s->arg, &(struct policy_slip){.text = text}, err);
 
         free(text);
         if (rc != 0) {
@@ -157,7 +199,7 @@ static struct overridden overridden_in(const struct store_policy *policy,
     struct overridden o = {};
     struct store_care all;
 
-    store_policy_care(policy, rule->prefix, strlen(rule->prefix), &all);
+    store_policy_care(policy, rule->sample, strlen(rule->sample), &all);
     if (all.maximum_ms < rule->maximum_ms &&
         all.minimum_ms < rule->maximum_ms) {
         o.maximum_by = all.maximum_by;
@@ -183,8 +225,7 @@ static int tell_overridden(const struct search *s,
         &text,
         " removes the same objects earlier; narrow that rule's prefix, or %s",
         or_else);
-    return s->fn(s->arg, &(struct policy_slip){(char *)text.data, nullptr},
-                 err);
+    return s->fn(s->arg, &(struct policy_slip){.text = (char *)text.data}, err);
 }
 
 static int find_overridden(const struct search *s,
@@ -228,7 +269,7 @@ static const struct store_rule *find_old(const struct store_policy *present,
                        old->hold == rule->hold &&
                        old->minimum_ms == rule->minimum_ms;
 
-        if (strcmp(old->prefix, rule->prefix) == 0 &&
+        if (key_scope_equals(old->keys, rule->keys) &&
             (is_kept || strcmp(old->name, rule->name) == 0)) {
             return old;
         }

@@ -1,5 +1,5 @@
 /* policy_slips.h: finds the rules of a bucket's policy that cannot mean what
- * their author meant: a prefix that is no beginning of a key, "6m", and a
+ * their author meant: a prefix or pattern that fits no key, "6m", and a
  * period that another rule cuts short.
  *
  * Such a rule is refused when it is new. A stored one keeps its meaning.
@@ -11,14 +11,16 @@
 
 #include <stddef.h>
 
+#include "base/s3/key_scope.h"
+
 struct err;
 struct store_policy;
 
 struct policy_slip {
     const char *text; /* its place, what is wrong, and the right spelling */
-    /* It is no slip if a stored key begins with this. NULL: it is one anyway.
-     */
-    const char *unless_key;
+    /* It is no slip if a stored key is among these. Without a text, it is one
+     * anyway. */
+    struct key_scope unless_key;
 };
 
 typedef int policy_slip_fn(void *arg, const struct policy_slip *slip,

@@ -48,17 +48,22 @@ static const struct json_node *find_rule(const struct json_node *policy,
     return nullptr;
 }
 
-/* Returns the rule of @policy with the name and the prefix of @rule. */
+static struct key_scope keys_of(const struct json_node *rule)
+{
+    const char *pattern = json_text_or(rule, "pattern", nullptr);
+
+    return pattern != nullptr ? key_pattern(pattern)
+                              : key_prefix(json_text_or(rule, "prefix", ""));
+}
+
+/* Returns the rule of @policy with the name and the keys of @rule. */
 static const struct json_node *find_same(const struct json_node *policy,
                                          const struct json_node *rule)
 {
     const struct json_node *same =
         find_rule(policy, json_text_or(rule, "name", ""));
 
-    return strcmp(json_text_or(same, "prefix", ""),
-                  json_text_or(rule, "prefix", "")) == 0
-               ? same
-               : nullptr;
+    return key_scope_equals(keys_of(same), keys_of(rule)) ? same : nullptr;
 }
 
 /* Returns the privacy that goes into @rule, which is one of @p->rest. */
@@ -108,6 +113,7 @@ static size_t write_later_rules(struct json_writer *w, const struct parts *p)
         json_write_object(w, nullptr);
         json_write_text(w, "name", name);
         copy(w, "prefix", json_at(rule, "prefix"));
+        copy(w, "pattern", json_at(rule, "pattern"));
         copy(w, "privacy", json_at(rule, "privacy"));
         json_write_end(w);
         count++;

@@ -1,5 +1,6 @@
 #include "policy/store_policy.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -8,9 +9,7 @@
 
 static bool is_about(const struct store_rule *r, const void *key, size_t len)
 {
-    size_t n = strlen(r->prefix);
-
-    return n <= len && memcmp(r->prefix, key, n) == 0;
+    return key_scope_match(r->keys, key, len, nullptr);
 }
 
 bool store_policy_admits(const struct store_policy *p, const void *zone,
@@ -82,7 +81,7 @@ struct version_lock store_policy_lock(const struct store_policy *p,
     return lock_of(&care, modified_ms);
 }
 
-/* No key below a prefix is locked less than the prefix itself. */
+/* No key of a rule is locked less than its sample. */
 struct version_lock store_policy_unlocks(const struct store_rule *rule,
                                          const struct store_policy *new)
 {
@@ -91,7 +90,7 @@ struct version_lock store_policy_unlocks(const struct store_rule *rule,
     add_rule(&alone, rule);
     return version_lock_beyond(
         lock_of(&alone, 0),
-        store_policy_lock(new, rule->prefix, strlen(rule->prefix), 0), 0);
+        store_policy_lock(new, rule->sample, strlen(rule->sample), 0), 0);
 }
 
 bool store_policy_ends_lock(const struct store_rule *rule,
@@ -275,14 +274,42 @@ const struct store_rule *store_policy_readable(const struct store_policy *p,
 {
     for (size_t i = 0; p != NULL && i < p->count; i++) {
         const struct store_rule *r = &p->rules[i];
-        if (r->names_sealed && is_about(r, key, key_len)) {
-            size_t above = strlen(r->prefix);
-            if (!seal_name_formed((const char *)key + above, key_len - above)) {
-                return r;
-            }
+        size_t above;
+        if (r->names_sealed && key_scope_match(r->keys, key, key_len, &above) &&
+            !seal_name_formed((const char *)key + above, key_len - above)) {
+            return r;
         }
     }
     return NULL;
+}
+
+/* A folder's sealed name depends on the folders above it, so below a star not
+ * even a sealed name stands for more than one folder. */
+static bool may_be_sealed(const char *sample)
+{
+    static const char stars[] = {KEY_SAMPLE_ANY, '/', '\0'};
+    const char *star = strchr(sample, KEY_SAMPLE_ANY);
+    size_t len = star != nullptr ? (size_t)(star - sample) : strlen(sample);
+
+    return seal_name_formed(sample, len) &&
+           sample[len + strspn(sample + len, stars)] == '\0';
+}
+
+bool store_policy_hides(const struct store_policy *p, const char *pattern)
+{
+    char *sample = key_scope_sample(key_pattern(pattern), key_prefix(""));
+    bool hides = false;
+
+    CHECK(sample != nullptr);
+    for (size_t i = 0; p != nullptr && i < p->count && !hides; i++) {
+        size_t above;
+        hides =
+            p->rules[i].names_sealed &&
+            key_scope_match(p->rules[i].keys, sample, strlen(sample), &above) &&
+            !may_be_sealed(sample + above);
+    }
+    free(sample);
+    return hides;
 }
 
 const struct store_rule *store_policy_closed(const struct store_policy *p,
@@ -293,34 +320,34 @@ const struct store_rule *store_policy_closed(const struct store_policy *p,
 
     for (size_t i = 0; p != NULL && i < p->count; i++) {
         const struct store_rule *r = &p->rules[i];
-        if ((is_about(r, key, strlen(key)) ||
-             (below && strncmp(r->prefix, key, strlen(key)) == 0)) &&
-            !has_word(&r->openers, user, user_len)) {
+        if (!has_word(&r->openers, user, user_len) &&
+            (below ? key_scope_overlaps(r->keys, key_prefix(key))
+                   : key_scope_has(r->keys, key))) {
             return r;
         }
     }
     return NULL;
 }
 
-/* Like locks, no key below a prefix is protected less than the prefix. */
+/* Like locks, no key of a rule is protected less than its sample. */
 bool store_policy_opens_more(const struct store_rule *rule,
                              const struct store_policy *old,
                              const struct store_policy *new)
 {
-    const char *prefix = rule->prefix;
+    const char *sample = rule->sample;
 
     if (rule->openers.count == 0) {
         return false;
     }
-    if (store_policy_closed(new, prefix, false, NULL) == NULL) {
+    if (store_policy_closed(new, sample, false, NULL) == NULL) {
         return true;
     }
     for (size_t i = 0; i < new->count; i++) {
         const struct store_words *users = &new->rules[i].openers;
         for (size_t k = 0; k < users->count; k++) {
-            if (store_policy_closed(old, prefix, false, users->items[k]) !=
+            if (store_policy_closed(old, sample, false, users->items[k]) !=
                     NULL &&
-                store_policy_closed(new, prefix, false, users->items[k]) ==
+                store_policy_closed(new, sample, false, users->items[k]) ==
                     NULL) {
                 return true;
             }
@@ -372,6 +399,16 @@ bool store_policy_ends(const struct store_policy *p)
     return false;
 }
 
+bool store_policy_has_patterns(const struct store_policy *p)
+{
+    for (size_t i = 0; p != nullptr && i < p->count; i++) {
+        if (p->rules[i].keys.is_pattern) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool store_policy_locks(const struct store_policy *p)
 {
     for (size_t i = 0; p != NULL && i < p->count; i++) {
@@ -382,21 +419,57 @@ bool store_policy_locks(const struct store_policy *p)
     return false;
 }
 
-/* What holds for a key holds for the longest prefix of a rule that it begins
- * with: so to look at prefixes is to look at all keys. */
+/* Returns the rule whose compliance minimum for @key @new lacks, or NULL. */
+static const struct store_rule *weakened_at(const struct store_policy *old,
+                                            const struct store_policy *new,
+                                            const char *key)
+{
+    struct store_care was, is;
+
+    store_policy_care(old, key, strlen(key), &was);
+    store_policy_care(new, key, strlen(key), &is);
+    if (was.mode == STORE_MODE_COMPLIANCE &&
+        (is.mode != STORE_MODE_COMPLIANCE || is.minimum_ms < was.minimum_ms)) {
+        return was.minimum_by;
+    }
+    return nullptr;
+}
+
+/* A key may have its mode from @rule and its minimum from another rule. With
+ * patterns, neither of the two need contain the other. */
+static const struct store_rule *weakened_in_overlaps(
+    const struct store_policy *old, const struct store_policy *new,
+    const struct store_rule *rule)
+{
+    const struct store_rule *weakened = nullptr;
+
+    for (size_t i = 0; i < old->count && weakened == nullptr; i++) {
+        const struct store_rule *other = &old->rules[i];
+        if (other->minimum_ms > rule->minimum_ms) {
+            char *sample = key_scope_sample(rule->keys, other->keys);
+            weakened =
+                sample != nullptr ? weakened_at(old, new, sample) : nullptr;
+            free(sample);
+        }
+    }
+    return weakened;
+}
+
+/* A key's compliance minimum comes from at most two rules, and no key that they
+ * share is locked less than their sample. So the samples stand for all keys. */
 const struct store_rule *store_policy_weakens(const struct store_policy *old,
                                               const struct store_policy *new)
 {
-    for (size_t i = 0; old != NULL && i < old->count; i++) {
-        const char *prefix = old->rules[i].prefix;
-        struct store_care was, is;
-        store_policy_care(old, prefix, strlen(prefix), &was);
-        store_policy_care(new, prefix, strlen(prefix), &is);
-        if (was.mode == STORE_MODE_COMPLIANCE &&
-            (is.mode != STORE_MODE_COMPLIANCE ||
-             is.minimum_ms < was.minimum_ms)) {
-            return was.minimum_by;
+    const struct store_rule *weakened = nullptr;
+
+    for (size_t i = 0; old != nullptr && i < old->count && weakened == nullptr;
+         i++) {
+        const struct store_rule *rule = &old->rules[i];
+
+        weakened = weakened_at(old, new, rule->sample);
+        if (weakened == nullptr && rule->mode == STORE_MODE_COMPLIANCE) {
+            weakened = weakened_in_overlaps(old, new, rule);
         }
     }
-    return NULL;
+    return weakened;
 }

@@ -12,7 +12,9 @@
  * the schema. Unknown fields are refused, because enforcing only part of a
  * policy would be unsafe.
  *
- * All rules whose prefix matches a key apply, and for each setting the
+ * A rule has a literal "prefix" or a "pattern" (base/s3/key_scope.h).
+ *
+ * All rules that match a key apply, and for each setting the
  * strictest value wins. So the order of the rules does not matter, and adding a
  * rule never weakens the protection of any object. If the most specific rule
  * won instead, a new rule for a longer prefix could silently remove the
@@ -31,6 +33,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/s3/key_scope.h"
 #include "erasure/geometry.h"
 #include "policy/object_facts.h"
 #include "policy/version_lock.h"
@@ -52,6 +55,8 @@ struct err;
 /* The maximum number of public keys that a rule may list. An object cannot be
  * encrypted to more recipients than this. */
 #define STORE_POLICY_RECIPIENTS_MAX 8
+/* The format (meta/format.h) from which rules and erasures have patterns. */
+constexpr uint32_t STORE_PATTERNS_FORMAT = 15;
 
 enum store_mode {
     STORE_MODE_NONE,
@@ -87,7 +92,11 @@ struct store_words {
 };
 
 struct store_rule {
-    char *name, *prefix;
+    char *name;
+    struct key_scope keys; /* its prefix or pattern, whose text it owns */
+    /* A key that only those rules match which match all of @keys. For a prefix,
+     * it is that prefix. */
+    char *sample;
     /* The shortest and the longest time for which an object version is kept. 0
      * means that the rule sets no such limit. */
     uint64_t minimum_ms, maximum_ms;
@@ -184,7 +193,7 @@ struct store_care {
     uint32_t versions;
     const struct store_rule *versions_by;
 };
-/* Finds all rules whose prefix matches @key, and stores their combined effect
+/* Finds all rules that match @key, and stores their combined effect
  * in @out. If @p is NULL, no rule applies. */
 void store_policy_care(const struct store_policy *p, const void *key,
                        size_t key_len, struct store_care *out);
@@ -275,6 +284,9 @@ const struct store_rule *store_policy_aimless(const struct store_policy *p,
  * encrypted. Returns the first violated rule, or NULL if there is none. */
 const struct store_rule *store_policy_readable(const struct store_policy *p,
                                                const void *key, size_t key_len);
+/* Returns true if @pattern names a folder that the rules require to be sealed,
+ * in a way that no sealed name can match. */
+bool store_policy_hides(const struct store_policy *p, const char *pattern);
 /* Returns the first rule that forbids @user to decrypt the object @key, or NULL
  * if no rule does. With @below, @key is a prefix. @user is NULL for an
  * anonymous request. */
@@ -307,6 +319,7 @@ enum store_telling store_policy_telling(const struct store_policy *p,
                                         const char *key);
 /* Returns true if any rule makes versions expire. */
 bool store_policy_ends(const struct store_policy *p);
+bool store_policy_has_patterns(const struct store_policy *p);
 /* Returns true if any rule requires Object Lock. */
 bool store_policy_locks(const struct store_policy *p);
 /* Checks whether replacing the policy @old with @new would shorten or remove a

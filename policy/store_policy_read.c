@@ -17,8 +17,7 @@
 #include "policy/metadata.h"
 
 #define VERSIONS_MAX 100000
-#define PREFIX_MAX 1024 /* as keys */
-#define PREFIXES_MIN 3  /* bytes of a bucket's name */
+#define PREFIXES_MIN 3 /* bytes of a bucket's name */
 #define BUCKET_MAX 63
 
 /* For the rows of members. */
@@ -303,7 +302,33 @@ static int read_recode(void *out, const struct json_node *n,
 static int read_prefix(void *out, const struct json_node *n,
                        const struct json_place *at, struct err *err)
 {
-    return json_take_text(n, at, 0, PREFIX_MAX, out, err);
+    struct key_scope *keys = out;
+    char *text = nullptr;
+
+    if (keys->text != nullptr) {
+        return json_refuse(err, at,
+                           "a rule has a prefix or a pattern, but not both");
+    }
+    int rc = json_take_text(n, at, 0, KEY_SCOPE_MAX, &text, err);
+
+    *keys = key_prefix(text);
+    return rc;
+}
+
+static int read_pattern(void *out, const struct json_node *n,
+                        const struct json_place *at, struct err *err)
+{
+    struct key_scope *keys = out;
+    struct err why = {};
+    int rc = read_prefix(keys, n, at, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    keys->is_pattern = true;
+    return key_pattern_validate(keys->text, &why) == 0
+               ? 0
+               : json_refuse(err, at, "%s", why.text);
 }
 
 static int read_about(void *out, const struct json_node *n,
@@ -319,7 +344,8 @@ static int read_rule(struct store_policy *p, const struct json_node *n,
     static const struct json_member members[] = {
         {"name", read_name, RULE(name)},
         {"about", read_about, 0},
-        {"prefix", read_prefix, RULE(prefix)},
+        {"prefix", read_prefix, RULE(keys)},
+        {"pattern", read_pattern, RULE(keys)},
         {"retention", read_retention, 0},
         {"privacy", read_privacy, 0},
         {"recode", read_recode, 0},
@@ -334,11 +360,12 @@ static int read_rule(struct store_policy *p, const struct json_node *n,
     if (r->name == NULL) {
         return json_refuse(err, at, "every rule needs a name");
     }
-    if (r->prefix == NULL) {
-        r->prefix = mem_strdup("");
+    if (r->keys.text == NULL) {
+        r->keys = key_prefix(mem_strdup(""));
     }
-    if (r->names_sealed && r->prefix[0] != '\0' &&
-        r->prefix[strlen(r->prefix) - 1] != '/') {
+    r->sample = key_scope_sample(r->keys, key_prefix(""));
+    if (r->names_sealed && r->keys.text[0] != '\0' &&
+        !text_ends(r->keys.text, "/")) {
         return json_refuse(
             err, at, "the prefix must end in / if \"names\" is \"sealed\"");
     }
@@ -493,7 +520,7 @@ static uint32_t recodes_of(const struct store_policy *p)
         }
         snprintf(text, sizeof text, "%llu %s", (unsigned long long)r->recode_ms,
                  ec_policy_text(r->recode, code));
-        h = hash(h != 0 ? h : HASH_BEGIN, r->prefix, strlen(r->prefix) + 1);
+        h = hash(h != 0 ? h : HASH_BEGIN, r->sample, strlen(r->sample) + 1);
         h = hash(h, text, strlen(text) + 1);
         h = h != 0 ? h : 1;
     }
@@ -709,7 +736,8 @@ void store_policy_free(struct store_policy *p)
     }
     for (size_t i = 0; i < p->count; i++) {
         free(p->rules[i].name);
-        free(p->rules[i].prefix);
+        free((char *)p->rules[i].keys.text);
+        free(p->rules[i].sample);
         free(p->rules[i].key);
         names_free(p->rules[i].openers.items, p->rules[i].openers.count);
         names_free(p->rules[i].purposes.items, p->rules[i].purposes.count);

@@ -11,6 +11,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/s3/key_scope.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "cli/admin/erase_copies.h"
@@ -45,7 +46,7 @@
 struct options {
     struct cli_options common;
     char *version, *subject, *device, *reason, *key, *names;
-    bool hide_older, recursive, dry_run, wait, wait_for_devices;
+    bool hide_older, recursive, pattern, dry_run, wait, wait_for_devices;
 };
 
 static const struct config_row table[] = {
@@ -59,6 +60,10 @@ static const struct config_row table[] = {
         "recursive", recursive,
         "Erase all keys with this prefix: ann also takes anna/, and ann/ does "
         "not. If you give only s3://BUCKET, erase everything in the bucket."),
+    CLI_FLAG(
+        "pattern", pattern,
+        "Erase all keys in the folders that match, where each * stands for "
+        "any one folder, as in 's3://BUCKET/fleet/*/cam/'."),
     CLI_ROW(struct options, "subject", STRING, subject, NULL, 0, 0,
             "[FIELD=]VALUE",
             "Erase all objects of the bucket whose metadata header "
@@ -82,7 +87,8 @@ static const struct config_row table[] = {
              "the erasure. Without it, wait only until the versions are gone.\n"
              "start: wait until every server has finished."),
     CLI_FLAG("wait-for-devices", wait_for_devices,
-             "Like --wait, with --recursive, --subject or --device. Then wait "
+             "Like --wait, with --recursive, --pattern, --subject or --device. "
+             "Then wait "
              "until the bucket's devices have delivered what they held, and "
              "erase again if more objects have arrived."),
     CLI_ADMIN_ROWS(struct options),
@@ -102,12 +108,21 @@ static const struct config_row receipt_table[] = {
 static int check_asked(const struct options *o, const struct cli_target *t,
                        struct err *err)
 {
-    unsigned ways = o->recursive + (o->subject != NULL) + (o->device != NULL);
+    unsigned ways =
+        o->recursive + o->pattern + (o->subject != NULL) + (o->device != NULL);
 
     if (ways > 1 || (o->version != NULL && ways > 0)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "use only one of --version-id, --recursive, --subject "
-                       "and --device");
+                       "use only one of --version-id, --recursive, --pattern, "
+                       "--subject and --device");
+    }
+    if (o->pattern && o->names != NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--pattern cannot match sealed names; erase each folder "
+                       "with --recursive");
+    }
+    if (o->pattern && key_pattern_validate(t->key, err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "--pattern");
     }
     if ((o->subject != NULL || o->device != NULL) && t->key[0] != '\0') {
         return err_set(err, ERR_BAD_INPUT,
@@ -119,9 +134,9 @@ static int check_asked(const struct options *o, const struct cli_target *t,
         return err_set(err, ERR_BAD_INPUT, "--subject: [FIELD=]VALUE");
     }
     if (o->wait_for_devices && ways == 0) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "--wait-for-devices: requires --recursive, --subject or --device");
+        return err_set(err, ERR_BAD_INPUT,
+                       "--wait-for-devices: requires --recursive, --pattern, "
+                       "--subject or --device");
     }
     if (ways == 0 && t->key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT,
@@ -161,6 +176,10 @@ static void print_id(const struct json_node *json)
 
 static void print_target(const struct json_node *e)
 {
+    if (answer_is(e, "selector", "pattern")) {
+        answer_print(e, "s3://{bucket} with the pattern {key}");
+        return;
+    }
     answer_print(e, answer_is(e, "selector", "subject")
                         ? "s3://{bucket} with {field}={value}"
                     : answer_is(e, "selector", "device")
@@ -593,15 +612,16 @@ static int erase_selected(const struct options *o, const char *target,
                       ? mem_strndup(o->subject, (size_t)(equals - o->subject))
                       : NULL;
     bool by_name = o->subject == NULL && o->device == NULL;
-    const char *const *pairs =
-        STRINGS("bucket", t->bucket, o->recursive ? "prefix" : "key",
-                by_name ? t->key : NULL, "field", field,
-                field != NULL ? "value" : "subject",
-                field != NULL ? equals + 1 : o->subject, "device", o->device,
-                "version", o->version, "reason", o->reason,
-                META_ERASE_HIDE_OLDER, o->hide_older ? "" : NULL);
-    const struct erase_selection s = {&o->common,   pairs, target, t->key,
-                                      o->recursive, field, names};
+    const char *scope = o->pattern ? "pattern" : "prefix";
+    bool is_prefix = o->recursive || o->pattern;
+    const char *const *pairs = STRINGS(
+        "bucket", t->bucket, is_prefix ? scope : "key", by_name ? t->key : NULL,
+        "field", field, field != NULL ? "value" : "subject",
+        field != NULL ? equals + 1 : o->subject, "device", o->device, "version",
+        o->version, "reason", o->reason, META_ERASE_HIDE_OLDER,
+        o->hide_older ? "" : NULL);
+    const struct erase_selection s = {&o->common, pairs,      target, t->key,
+                                      is_prefix,  o->pattern, field,  names};
     int rc = o->dry_run ? erase_preview(&s, err) : erase_look_first(&s, err);
 
     if (rc == 0 && !o->dry_run) {

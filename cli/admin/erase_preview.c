@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/s3/key_scope.h"
 #include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
@@ -119,6 +120,12 @@ static int judge_empty(const struct erase_selection *s,
             "no stored object matches, so only replicas can be erased; ask for "
             "the receipt to start that");
         return 0;
+    }
+    if (!s->is_pattern && key_pattern_has_star(s->key)) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "%s: nothing matches, because a * stands for a folder "
+                       "only with --pattern",
+                       s->target);
     }
     if (!s->is_prefix && s->key[0] != '\0') {
         return err_set(

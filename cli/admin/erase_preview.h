@@ -18,7 +18,8 @@ struct erase_selection {
     const char *const *pairs; /* the query of the erasure */
     const char *target;       /* as it was typed */
     const char *key;          /* or the prefix; "" for the whole bucket */
-    bool is_prefix;
+    bool is_prefix;           /* or a pattern */
+    bool is_pattern;
     const char *field;              /* of --subject FIELD=VALUE, or NULL */
     const struct seal_names *names; /* of --names, or NULL */
 };

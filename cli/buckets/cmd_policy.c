@@ -115,9 +115,11 @@ static void print_explained(const struct json_node *json)
            : has_lifecycle ? "only lifecycle rules apply to this object"
                            : "no rule applies to this object");
     ANSWER_EACH (r, json, "rules") {
-        answer_print(r, answer_is(r, "sealing", "none")
-                            ? " {name}"
-                            : " {name} (sealing {sealing})");
+        answer_print(r, " {name}");
+        answer_print_set(r, " (pattern {pattern?})");
+        if (!answer_is(r, "sealing", "none")) {
+            answer_print(r, " (sealing {sealing})");
+        }
     }
     putchar('\n');
     ANSWER_EACH (v, json, "listed") {
@@ -375,7 +377,8 @@ static void print_periods(const struct cli_options *o,
 static int refuse_slip(void *bucket, const struct policy_slip *slip,
                        struct err *err)
 {
-    const char *key = slip->unless_key != nullptr ? slip->unless_key : "";
+    const char *key =
+        slip->unless_key.text != nullptr ? slip->unless_key.text : "";
 
     if (text_starts(key, bucket) && strcmp(key + strlen(bucket), "/") == 0) {
         return 0;

@@ -12,9 +12,10 @@ static void begin(const struct store_rule *r, struct buf *out)
 {
     buf_str(out, "rule ");
     json_write_quoted(out, r->name);
-    if (r->prefix[0] != '\0') {
-        buf_str(out, ", for keys that begin with ");
-        json_write_quoted(out, r->prefix);
+    if (r->keys.text[0] != '\0') {
+        buf_str(out, r->keys.is_pattern ? ", for keys that match "
+                                        : ", for keys that begin with ");
+        json_write_quoted(out, r->keys.text);
     }
     buf_str(out, ": ");
 }
@@ -30,14 +31,14 @@ static void end(const struct store_rule *r, const struct store_rule *decider,
 }
 
 /* Where rules overlap, the strictest decides. So this says what all rules
- * together do to the prefix of @r. */
+ * together do to all keys of @r. */
 static void put_rule(const struct store_policy *p, const struct store_rule *r,
                      uint64_t now_ms, struct buf *out)
 {
     char words[TYPED_WORDS_MAX], time[TEXT_TIME_MAX];
     struct store_care all;
 
-    store_policy_care(p, r->prefix, strlen(r->prefix), &all);
+    store_policy_care(p, r->sample, strlen(r->sample), &all);
     if (r->hold) {
         begin(r, out);
         buf_str(out, "no version is removed while the rule exists\n");

@@ -27,7 +27,8 @@ struct copying {
 
 /* The parameters that select versions. Those that do not apply are NULL. */
 struct selection {
-    const char *key, *version, *hide_older, *prefix, *field, *value, *device;
+    const char *key, *version, *hide_older, *prefix, *pattern;
+    const char *field, *value, *device;
 };
 
 /* The erasures of a rule come with that rule. */
@@ -56,6 +57,9 @@ static struct selection selection_of(const struct json_node *e)
     }
     if (json_is_text(e, "selector", "prefix")) {
         return (struct selection){.prefix = key};
+    }
+    if (json_is_text(e, "selector", "pattern")) {
+        return (struct selection){.pattern = key};
     }
     if (json_is_text(e, "selector", "subject")) {
         return (struct selection){.field = json_text_or(e, "field", ""),
@@ -95,6 +99,8 @@ static int request(const struct copying *c, struct selection s,
                                  s.hide_older,
                                  "prefix",
                                  s.prefix,
+                                 "pattern",
+                                 s.pattern,
                                  "field",
                                  s.field,
                                  "value",

@@ -7,12 +7,12 @@
  * The file is replaced as a whole. It holds "GWER", the version 1 (u32), two
  * u16 counts, the rules, the erasures, and the CRC32C of everything before it.
  * Each entry begins with a selector: u8 kind (0 prefix, 1 key, 2 delivered, 3
- * subject), u16 length and 16 bytes of digest. A rule adds u64 minimum, u64
- * maximum and u8 hold. An erasure adds u64 id, u64 date, the u32 epoch and u64
- * time of its arrival, and u8 state (0 pending, 1 locked, 2 done, 3 waiting for
- * the first orders). One from a former enrolment has the id 0. One that is done
- * stays for a day, for recordings that arrive late. A damaged file is kept only
- * if the ring has objects.
+ * subject, 4 pattern), u16 length or shape, and 16 bytes of digest. A rule adds
+ * u64 minimum, u64 maximum and u8 hold. An erasure adds u64 id, u64 date, the
+ * u32 epoch and u64 time of its arrival, and u8 state (0 pending, 1 locked, 2
+ * done, 3 waiting for the first orders). One from a former enrolment has the id
+ * 0. One that is done stays for a day, for recordings that arrive late. A
+ * damaged file is kept only if the ring has objects.
  *
  * Threads: any.
  */

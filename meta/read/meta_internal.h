@@ -145,6 +145,12 @@ void list_position_set(struct list_position *at, const void *p, size_t len);
 void list_position_step(struct list_position *at);
 /* Goes behind all keys that begin with the @len bytes at @p. */
 void list_position_skip(struct list_position *at, const void *p, size_t len);
+/* Closes @rows, whose @key does not match @pattern, and goes to the least key
+ * after it that may. The query may have bound the position. */
+void list_position_seek(struct list_position *at, const char *pattern,
+                        const void *key, size_t len, struct query *rows);
+/* Returns true if @pattern is set, and does not match @key. */
+bool list_pattern_misses(const char *pattern, const void *key, size_t len);
 /* Goes to the prefix, or behind @q->after if that is further. An entry is after
  * it when its name is: a common prefix that it begins with is not. Returns true
  * if @q->after could be a key of the listing. */

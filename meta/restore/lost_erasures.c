@@ -80,8 +80,9 @@ bool lost_erasures_any(const struct lost_erasures *l)
 bool lost_erasure_selects(const struct lost_erasure *e)
 {
     return e->request.state != META_ERASE_CANCELLED &&
-           e->request.selector >= META_ERASE_KEY &&
-           e->request.selector <= META_ERASE_DEVICE;
+           (e->request.selector == META_ERASE_PATTERN ||
+            (e->request.selector >= META_ERASE_KEY &&
+             e->request.selector <= META_ERASE_DEVICE));
 }
 
 static const void *search(struct ledger_id id, const void *items, size_t count,

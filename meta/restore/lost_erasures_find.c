@@ -224,17 +224,19 @@ static int find_rewritten(const struct finding *f)
  * scan serves all the subjects of a bucket. */
 static int find_kept(const struct finding *f, const struct meta_erase *r)
 {
-    char *end = mem_printf("%s%s", r->key,
+    char *head = key_scope_head(meta_erase_scope(r));
+    char *end = mem_printf("%s%s", head,
                            r->selector == META_ERASE_KEY ? "\x01" : "\xff");
     struct query q =
         sql_open(f->survivor, f->err,
                  SQL(SQL_IDENTITIES("version") MAY_BE_SELECTED
                      " UNION ALL " SQL_IDENTITIES("history") MAY_BE_SELECTED,
-                     STRING(r->bucket), STRING_BLOB(r->key), STRING_BLOB(end),
+                     STRING(r->bucket), STRING_BLOB(head), STRING_BLOB(end),
                      STRING_BLOB(r->field)));
     int rc = keep_all(f, q);
 
     free(end);
+    free(head);
     return rc;
 }
 

@@ -5,9 +5,11 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "meta/apply/apply_step.h"
+#include "meta/db/lookup.h"
 #include "meta/db/meta_era.h"
 #include "meta/db/query.h"
 #include "meta/format.h"
@@ -34,6 +36,11 @@ static const struct {
 
 void era_used_add(struct era_used *used, struct meta_db *db)
 {
+    uint64_t format = 0;
+
+    if (lookup_lowest_format(db, nullptr, &format) == 0) {
+        used->format = larger_u64(used->format, format);
+    }
     for (size_t i = 0; i < ERA_COUNTERS; i++) {
         uint64_t value = 0;
         query_number(sql_open_once(db, NULL, counters[i].select), &value);
@@ -115,9 +122,13 @@ static int renew_registry(struct meta_apply *a, const struct era_start *s,
     if (rc != 0) {
         return rc;
     }
+    /* Rules and erasures that outlive the restore need the format that the
+     * cluster had reached. */
+    const uint64_t reached =
+        larger_u64(smaller_u64(s->used.format, format_own()), FORMAT_OLDEST);
     /* The previous release would admit everybody. */
-    const uint32_t format =
-        s->access == ACCESS_IS_UNPROVEN ? format_own() : FORMAT_OLDEST;
+    const uint64_t format =
+        s->access == ACCESS_IS_UNPROVEN ? format_own() : reached;
     return sql_run(
         a->db, err,
         SQL("UPDATE server SET format = max(format, ?1)", U64(format)));

@@ -35,6 +35,7 @@ enum era_counter {
 /* The highest values that are known to have been used in one partition. */
 struct era_used {
     uint64_t value[ERA_COUNTERS];
+    uint64_t format; /* of the cluster (meta/format.h) */
 };
 
 /* Raises @used to what the database has used, as far as it can be read. */

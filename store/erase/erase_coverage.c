@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/text.h"
 #include "crypto/requests/sigv4.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/meta_erase.h"
@@ -71,7 +70,7 @@ static bool reaches_key(const struct meta_erase *e, const char *key)
     if (e->selector == META_ERASE_KEY || e->selector == META_ERASE_VERSION) {
         return strcmp(key, e->key) == 0;
     }
-    return text_starts(key, e->key);
+    return key_scope_has(meta_erase_scope(e), key);
 }
 
 /* A cancelled request, or that of a policy, selects nothing more. But a bare
@@ -85,8 +84,7 @@ static enum erase_coverage by_selector(const struct meta_erase *e,
                                           .attrs_len = v->attrs_len};
     bool selects =
         e->state != META_ERASE_CANCELLED && e->selector != META_ERASE_POLICY;
-    bool by_name =
-        e->selector == META_ERASE_KEY || e->selector == META_ERASE_PREFIX;
+    bool by_name = e->selector == META_ERASE_KEY || meta_erase_is_of_scope(e);
     bool by_metadata =
         e->selector == META_ERASE_SUBJECT || e->selector == META_ERASE_DEVICE;
 

@@ -5,7 +5,6 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
@@ -94,7 +93,8 @@ bool erase_selects(const struct meta_erase *e,
         case META_ERASE_KEY:
             return strcmp(entry->name, e->key) == 0;
         case META_ERASE_PREFIX:
-            return text_starts(entry->name, e->key);
+        case META_ERASE_PATTERN:
+            return key_scope_has(meta_erase_scope(e), entry->name);
         case META_ERASE_SUBJECT:
             return has(entry, e->field, e->value);
         default:
@@ -115,13 +115,6 @@ static enum meta_erased_how how_of(const struct meta_list_entry *e)
         }
     }
     return META_ERASED_BYTES;
-}
-
-static const char *prefix_of(const struct meta_erase *e)
-{
-    return e->selector == META_ERASE_SUBJECT || e->selector == META_ERASE_DEVICE
-               ? ""
-               : e->key;
 }
 
 static int check_stop(void *arg, struct err *err)
@@ -154,11 +147,12 @@ static bool is_later_slice(const struct erase_walk *w)
 
 static int walk_versions(const struct erase_walk *w, struct err *err)
 {
-    struct meta_cursor c = meta_cursor_versions(
-        w->store->meta, w->erase->bucket, prefix_of(w->erase));
+    struct meta_cursor c =
+        meta_cursor_versions(w->store->meta, w->erase->bucket, "");
     const struct meta_list_entry *e;
     int rc = 0;
 
+    meta_cursor_limit(&c, meta_erase_scope(w->erase));
     c.query.whole = true;
     c.query.exact = w->erase->selector == META_ERASE_VERSION ||
                     w->erase->selector == META_ERASE_KEY;
@@ -179,14 +173,15 @@ static int walk_versions(const struct erase_walk *w, struct err *err)
 
 static int walk_uploads(const struct erase_walk *w, struct err *err)
 {
-    struct meta_cursor c = meta_cursor_uploads(w->store->meta, w->erase->bucket,
-                                               prefix_of(w->erase));
+    struct meta_cursor c =
+        meta_cursor_uploads(w->store->meta, w->erase->bucket, "");
     const struct meta_list_entry *e;
     int rc = 0;
 
     if (w->upload == NULL || w->erase->version != 0 || is_later_slice(w)) {
         return 0;
     }
+    meta_cursor_limit(&c, meta_erase_scope(w->erase));
     c.before_page = check_stop;
     c.arg = (void *)w;
     while (rc == 0 && (e = meta_cursor_next(&c)) != NULL) {

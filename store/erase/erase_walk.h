@@ -1,11 +1,11 @@
 /* erase_walk.h: finds the object versions that an erasure request covers.
  *
- * A request selects versions by key, by prefix, by a metadata field, or by the
- * device that delivered them. It covers only the versions that existed when the
- * request was made. A version counts as existing if it precedes the request in
- * the Raft log of the version's catalogue partition. Timestamps are not
- * compared, because that would miss an object whose timestamp came from a clock
- * that was ahead.
+ * A request selects versions by key, prefix or pattern, by a metadata field, or
+ * by the device that delivered them. It covers only the versions that existed
+ * when the request was made. A version counts as existing if it precedes the
+ * request in the Raft log of the version's catalogue partition. Timestamps are
+ * not compared, because that would miss an object whose timestamp came from a
+ * clock that was ahead.
  *
  * There are two exceptions. Requests made by older releases have no log
  * position, so they use timestamps. A version that was migrated from another

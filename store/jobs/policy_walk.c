@@ -43,7 +43,7 @@ char *policy_wants_sealing(struct store *store, const char *bucket,
         for (size_t i = 0; b->demands != NULL && i < b->demands->count; i++) {
             const struct store_rule *rule = &b->demands->rules[i];
             if (rule->sealing != STORE_SEALING_NONE &&
-                text_starts(key, rule->prefix)) {
+                key_scope_has(rule->keys, key)) {
                 buf_printf(&out, "%s%s by rule %s", join,
                            store_sealing_text(rule->sealing), rule->name);
                 if (rule->key != NULL) {

@@ -3,9 +3,12 @@ back as long as that is promised (docs/operate/UPGRADE.md); and while servers of
 programs are in it, everything that servers do with each other works between
 them. Method: the release, built from its commit; a history of clients at all
 gateways, judged by linear.py; clients behind a load balancer."""
+import json
 import shutil
 import time
 from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -47,6 +50,36 @@ def await_upgraded(c: Cluster, witness: Member, *which: bool) -> None:
     eventually(lambda: version_of(witness)[1] == formats)
     if LAST.format == PRESENT_FORMAT:
         assert tuple(version_of(m)[0] != LAST.name for m in c.members) == which
+
+
+def test_patterns_wait_for_the_last_server_and_outlast_a_restore(three: Cluster, tmp_path: Path) -> None:
+    def ask_for_patterns() -> list[Any]:
+        rules = {"version": 1, "bucket": "bkt", "rules": [{"name": "a", "pattern": "*/log/"}]}
+        return [first.raw().request("POST", path="/-/policy", body=json.dumps(rules).encode()),
+                first.raw().request("POST", path="/-/erasures", query={"bucket": "bkt", "pattern": "*/cam/"})]
+
+    def upgrade(member: Member) -> None:
+        member.stop()
+        member.program = GODWIT
+        member.start()
+
+    first, second, third = three.members
+    first.raw().request("PUT", "bkt")
+    for key in "d/cam/a", "d/temp/a":
+        assert first.raw().put("bkt", key, b"x").status == 200
+    for member in first, second:
+        upgrade(member)
+    await_upgraded(three, first, True, True, False)
+    assert all(b"upgrade all servers" in reply.body for reply in ask_for_patterns())
+    first.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    upgrade(third)
+    eventually(lambda: [reply.status for reply in ask_for_patterns()] == [200, 200])
+    eventually(lambda: first.raw().get("bkt", "d/cam/a").status == 404)
+    for member in three.members:
+        member.stop()
+    first.cli("catalogue", "restore", "--data", first.data, "--from", str(tmp_path / "backup"), "--force")
+    first.start()
+    assert [first.raw().get("bkt", key).status for key in ("d/cam/a", "d/temp/a")] == [404, 200]
 
 
 def test_a_cluster_is_upgraded_and_nobody_notices(

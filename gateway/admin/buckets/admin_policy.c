@@ -263,10 +263,10 @@ static void put_needs(struct json_writer *w, const struct store_policy *policy,
     json_write_array(w, "rules");
     for (size_t i = 0; policy != NULL && i < policy->count; i++) {
         const struct store_rule *rule = &policy->rules[i];
-        if (strncmp(key, rule->prefix, strlen(rule->prefix)) == 0) {
+        if (key_scope_has(rule->keys, key)) {
             json_write_object(w, NULL);
             json_write_text(w, "name", rule->name);
-            json_write_text(w, "prefix", rule->prefix);
+            json_write_text(w, key_scope_kind(rule->keys), rule->keys.text);
             json_write_text(w, "sealing", store_sealing_text(rule->sealing));
             json_write_end(w);
         }

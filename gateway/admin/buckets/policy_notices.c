@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/admin/buckets/pattern_guard.h"
 #include "gateway/admin/buckets/redact_names.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
@@ -28,8 +29,8 @@ static void say_end(const char *what, const struct store_rule *rule,
 {
     buf_printf(lines, "this %s: rule ", what);
     json_write_quoted(lines, rule->name);
-    buf_str(lines, ", prefix ");
-    json_write_quoted(lines, rule->prefix);
+    buf_printf(lines, ", %s ", key_scope_kind(rule->keys));
+    json_write_quoted(lines, rule->keys.text);
     buf_printf(lines, "; %s\n", effect);
 }
 
@@ -40,7 +41,7 @@ static bool keeps_sealing(const struct store_rule *rule,
 
     for (size_t i = 0; i < count; i++) {
         const struct store_rule *r = &new->rules[i];
-        if (text_starts(rule->prefix, r->prefix) &&
+        if (key_scope_has(r->keys, rule->sample) &&
             r->sealing != STORE_SEALING_NONE &&
             (r->sealing == rule->sealing ||
              rule->sealing == STORE_SEALING_AT_REST)) {
@@ -84,7 +85,7 @@ static void say_widened(const struct store_policy *old,
             say_end("ends or changes the sealing", rule,
                     "uploads no longer need that encryption", lines);
         }
-        if (store_policy_telling(new, rule->prefix) < rule->telling) {
+        if (store_policy_telling(new, rule->sample) < rule->telling) {
             say_end("ends or lowers access_log", rule,
                     "fewer requests may be logged", lines);
         }
@@ -206,16 +207,21 @@ static void say_conflict(const struct store_policy *p,
     for (size_t i = 0; i < p->count; i++) {
         const struct store_rule *wider = &p->rules[i];
         const char *conflict = conflict_of(wider, rule);
-        bool is_said = wider > rule && strcmp(wider->prefix, rule->prefix) == 0;
+        bool is_wider = key_scope_has(wider->keys, rule->sample);
+        bool is_narrower = key_scope_has(rule->keys, wider->sample);
+        /* A pair is named at its narrower rule, or else at its later one. */
+        bool is_own = is_wider == is_narrower ? wider < rule : is_wider;
 
-        if (conflict != NULL && !is_said &&
-            text_starts(rule->prefix, wider->prefix)) {
+        if (conflict != NULL && is_own &&
+            key_scope_overlaps(wider->keys, rule->keys)) {
             buf_str(lines, "the rules ");
             json_write_quoted(lines, wider->name);
             buf_str(lines, " and ");
             json_write_quoted(lines, rule->name);
-            buf_printf(lines, " %s below the prefix ", conflict);
-            json_write_quoted(lines, rule->prefix);
+            buf_printf(lines, " %s below %s %s ", conflict,
+                       is_wider ? "the" : "a part of the",
+                       key_scope_kind(rule->keys));
+            json_write_quoted(lines, rule->keys.text);
             buf_char(lines, '\n');
             return;
         }
@@ -345,6 +351,9 @@ static void check_store(struct request *r, const struct meta_bucket *bucket,
     if (new != NULL) {
         check_zones(r, bucket, new);
     }
+    if (store_policy_has_patterns(new)) {
+        pattern_guard_notice(r, new->bucket);
+    }
 }
 
 /* A hold or a minimum turns versioning on by itself. */
@@ -376,8 +385,7 @@ static bool expires_earlier(const struct s3_lifecycle_rule *l,
 
     return l->enabled && l->days > 0 &&
            (uint64_t)l->days * DAY_MS < rule->maximum_ms &&
-           (text_starts(prefix, rule->prefix) ||
-            text_starts(rule->prefix, prefix));
+           key_scope_overlaps(key_prefix(prefix), rule->keys);
 }
 
 static void check_lifecycle(const struct meta_bucket *bucket,

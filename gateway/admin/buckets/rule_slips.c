@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "gateway/admin/buckets/pattern_guard.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "policy/policy_slips.h"
@@ -20,24 +21,12 @@ struct search {
 static int is_meant(const struct search *s, const struct policy_slip *slip,
                     bool *is, struct err *err)
 {
-    if (slip->unless_key == nullptr) {
-        *is = false;
+    *is = false;
+    if (slip->unless_key.text == nullptr) {
         return 0;
     }
-    struct meta_cursor c =
-        meta_cursor_versions(s->store->meta, s->bucket, slip->unless_key);
-
-    c.query.max = 1;
-    bool found = meta_cursor_next(&c) != nullptr;
-
-    meta_cursor_skip_rest(&c);
-    int rc = meta_cursor_close(&c, 0, err);
-
-    if (rc != 0 && rc != ERR_NO_BUCKET) {
-        return rc;
-    }
-    *is = found;
-    return 0;
+    return meta_scope_has_versions(s->store->meta, s->bucket, slip->unless_key,
+                                   is, err);
 }
 
 static int refuse(void *search, const struct policy_slip *slip, struct err *err)
@@ -49,7 +38,7 @@ static int refuse(void *search, const struct policy_slip *slip, struct err *err)
         return rc;
     }
     return err_set(err, ERR_BAD_INPUT, "%s%s", slip->text,
-                   slip->unless_key != nullptr
+                   slip->unless_key.text != nullptr
                        ? "; if keys really begin so, store one of them first"
                        : "");
 }
@@ -59,9 +48,10 @@ int rule_slips_refuse(struct store *store, const char *bucket,
                       const struct store_policy *present, struct err *err)
 {
     struct search s = {.store = store, .bucket = bucket};
+    int rc =
+        policy_slips_each(stored->data, stored->len, present, refuse, &s, err);
 
-    return policy_slips_each(stored->data, stored->len, present, refuse, &s,
-                             err);
+    return rc != 0 ? rc : pattern_guard_rules(store, stored, present, err);
 }
 
 static int tell(void *search, const struct policy_slip *slip, struct err *err)

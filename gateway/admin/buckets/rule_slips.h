@@ -14,7 +14,7 @@ struct store_policy;
 
 /* Returns ERR_BAD_INPUT, with the right spelling, if the policy @stored of
  * @bucket has a slip that @present, which may be NULL, lacks. The bucket need
- * not exist. */
+ * not exist. New patterns must also pass pattern_guard.h. */
 [[nodiscard]] int rule_slips_refuse(struct store *store, const char *bucket,
                                     const struct buf *stored,
                                     const struct store_policy *present,

@@ -227,9 +227,8 @@ static const struct store_rule *rule_against(const struct store_policy *p,
     seal_recipient_id(&key, id);
     for (const struct store_rule *rule = p->rules; rule < p->rules + p->count;
          rule++) {
-        bool allows =
-            rule->recipient_count == 0 || !(text_starts(prefix, rule->prefix) ||
-                                            text_starts(rule->prefix, prefix));
+        bool allows = rule->recipient_count == 0 ||
+                      !key_scope_overlaps(rule->keys, key_prefix(prefix));
         for (size_t i = 0; i < rule->recipient_count; i++) {
             allows = allows || memcmp(rule->recipients[i], id, sizeof id) == 0;
         }

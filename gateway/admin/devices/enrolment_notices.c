@@ -4,7 +4,6 @@
 
 #include "base/buf.h"
 #include "base/json/json_tree.h"
-#include "base/text.h"
 #include "fleet/key_id.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
@@ -38,7 +37,7 @@ static const char *unmet_demand(struct store_rule *rule,
     }
     facts.recipients = (const char *)ids.data;
     facts.recipients_len = ids.len;
-    listed = store_policy_unsealed(&alone, rule->prefix, strlen(rule->prefix),
+    listed = store_policy_unsealed(&alone, rule->sample, strlen(rule->sample),
                                    &facts) == NULL;
     buf_free(&ids);
     return listed ? NULL : "other recipients";
@@ -59,15 +58,23 @@ void enrolment_notices(struct request *r, const char *terms)
     for (size_t i = 0; policy != NULL && i < policy->count; i++) {
         struct store_rule *rule = &policy->rules[i];
         const char *demand = unmet_demand(rule, root);
-        bool covers_all = text_starts(prefix, rule->prefix);
+        bool covers_all = key_scope_has(rule->keys, prefix);
 
         if (demand != NULL &&
-            (covers_all || text_starts(rule->prefix, prefix))) {
+            key_scope_overlaps(rule->keys, key_prefix(prefix))) {
             notices_add(r,
                         "the rule \"%s\" requires %s, so the store will refuse "
                         "what a device with this code sends to %s/%s",
                         rule->name, demand, bucket.name,
-                        covers_all ? prefix : rule->prefix);
+                        covers_all ? prefix : rule->keys.text);
+        }
+        if (rule->keys.is_pattern && !covers_all &&
+            json_is_true(root, "names")) {
+            notices_add(
+                r,
+                "the pattern of the rule \"%s\" cannot match the sealed "
+                "names of a device with this code",
+                rule->name);
         }
     }
     store_policy_free(policy);

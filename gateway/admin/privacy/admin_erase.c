@@ -16,6 +16,7 @@
 #include "crypto/sign.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/buckets/pattern_guard.h"
 #include "gateway/admin/privacy/erase_dry_run.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
@@ -289,9 +290,9 @@ static bool names_anything(const char *left)
     return names;
 }
 
-/* Writes what @e has not reached; for a subject, a device or a prefix, as
- * "left". The devices come first: what one delivers meanwhile is then counted
- * twice rather than never. */
+/* Writes what @e has not reached; for a subject, a device, a prefix or a
+ * pattern, as "left". The devices come first: what one delivers meanwhile is
+ * then counted twice rather than never. */
 static int put_left(struct request *r, const struct meta_erase *e, bool scan,
                     bool named, struct json_writer *w, struct err *err)
 {
@@ -315,7 +316,7 @@ static int put_left(struct request *r, const struct meta_erase *e, bool scan,
             r->store, e, named && erase_may_see_names(r, e), &left, err);
     }
     json_write_finish(&left);
-    if (e->selector != META_ERASE_PREFIX || names_anything((char *)text.data)) {
+    if (!meta_erase_is_of_scope(e) || names_anything((char *)text.data)) {
         json_write_raw(w, "left", "%s", (char *)text.data);
     }
     buf_free(&text);
@@ -474,6 +475,11 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
         e->selector = META_ERASE_PREFIX;
         ways++;
     }
+    if (admin_param(r, "pattern") != NULL) {
+        e->key = param(r, "pattern");
+        e->selector = META_ERASE_PATTERN;
+        ways++;
+    }
     if (e->field[0] != '\0') {
         e->selector = META_ERASE_SUBJECT;
         ways++;
@@ -493,9 +499,10 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
         ways++;
     }
     if (ways != 1) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "exactly one of key, prefix, field, subject and device "
-                       "is required");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "exactly one of key, prefix, pattern, field, subject and "
+            "device is required");
     }
     if (version != NULL) {
         if (e->selector != META_ERASE_KEY) {
@@ -557,10 +564,10 @@ static int start_now(struct request *r, struct err *err)
     return rc;
 }
 
-/* ?bucket and one of ?key (with ?version), ?prefix, ?field with ?value,
- * ?subject, and ?device; ?reason; ?dry-run only says what would be erased, and
- * lists up to ?names versions. ?start alone ends the wait of a finished
- * erasure. */
+/* ?bucket and one of ?key (with ?version), ?prefix, ?pattern, ?field with
+ * ?value, ?subject, and ?device; ?reason; ?dry-run only says what would be
+ * erased, and lists up to ?names versions. ?start alone ends the wait of a
+ * finished erasure. */
 int admin_erase(struct request *r, struct err *err)
 {
     char field[META_ERASE_FIELD_MAX + 1];
@@ -574,6 +581,9 @@ int admin_erase(struct request *r, struct err *err)
     if (rc == 0 && admin_param(r, "subject") != NULL) {
         e.field = field;
         rc = admin_subject_field(r, e.bucket, field, err);
+    }
+    if (rc == 0 && e.selector == META_ERASE_PATTERN) {
+        rc = pattern_guard_erasure(r->store, e.bucket, e.key, err);
     }
     if (rc == 0 && admin_boolean(r, "dry-run")) {
         return erase_dry_run(r, &e, err);

@@ -1,5 +1,6 @@
 #include "gateway/admin/privacy/erase_dry_run.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -9,6 +10,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/buckets/pattern_guard.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
 #include "gateway/http/admin_input.h"
@@ -28,10 +30,12 @@ bool erase_may_see_names(struct request *r, const struct meta_erase *asked)
 {
     enum audit_rule rule = r->rule;
     struct buf values = {0};
+    char *head = key_scope_head(meta_erase_scope(asked));
     bool may;
 
     s3_values_add(&values, KEY_PREFIX,
-                  asked->selector == META_ERASE_PREFIX ? asked->key : NULL);
+                  meta_erase_is_of_scope(asked) ? head : NULL);
+    free(head);
     may = s3_may_cause(r, &(struct s3_effect){"s3:ListBucketVersions",
                                               asked->bucket, NULL, &values});
     buf_free(&values);
@@ -138,13 +142,16 @@ static void put_doubts(struct json_writer *w, const struct tally *t)
     }
 }
 
-static void warn_of_found(struct request *r, const char *prefix)
+static void warn_of_found(struct request *r, const struct meta_erase *asked)
 {
     struct json_tree *found = notices_answer_so_far(r);
     struct buf lines = {0};
 
-    erase_report_dry_run(json_tree_root(found), prefix, &lines);
+    erase_report_dry_run(json_tree_root(found), asked->key, &lines);
     notices_take_lines(r, &lines);
+    if (asked->selector == META_ERASE_PATTERN) {
+        pattern_guard_notice(r, asked->bucket);
+    }
     json_tree_free(found);
 }
 
@@ -209,7 +216,7 @@ int erase_dry_run(struct request *r, const struct meta_erase *asked,
     }
     json_write_u64(w, "uploads", t.uploads);
     put_doubts(w, &t);
-    warn_of_found(r, asked->key);
+    warn_of_found(r, asked);
     admin_write_slice(r, &slice);
     return rc;
 }

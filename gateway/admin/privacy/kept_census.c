@@ -165,7 +165,7 @@ bool kept_census_awaits(const struct kept_census *c, const char *name)
 const char *kept_census_selection(const struct meta_erase *e,
                                   char out[KEPT_SELECTION_TEXT])
 {
-    const struct keep_selector s = device_erasures_selector(e);
+    const struct keep_selector s = device_erasures_selector(e, "");
 
     return text_hex(s.digest, KEEP_DIGEST, out);
 }

@@ -169,7 +169,7 @@ static void see_other(void *arg, const struct meta_list_entry *e, bool selected)
     struct scan *s = arg;
 
     /* Below a prefix, anybody may write again. */
-    s->later += selected && (s->erase->selector != META_ERASE_PREFIX ||
+    s->later += selected && (!meta_erase_is_of_scope(s->erase) ||
                              has(e, METADATA_OWN "device"));
     if (s->prefix != NULL && !e->is_marker && text_starts(e->name, s->prefix) &&
         !has(e, METADATA_OWN "device") && s->unmarked++ == 0) {
@@ -315,7 +315,7 @@ static bool is_of_keys(const struct meta_erase *e)
 
 bool subject_counts_devices(const struct meta_erase *e)
 {
-    return e->selector == META_ERASE_PREFIX || !is_of_keys(e);
+    return meta_erase_is_of_scope(e) || !is_of_keys(e);
 }
 
 static bool meets(const void *erase, const char *bucket, const char *prefix)
@@ -323,7 +323,7 @@ static bool meets(const void *erase, const char *bucket, const char *prefix)
     const struct meta_erase *e = erase;
 
     return strcmp(bucket, e->bucket) == 0 &&
-           (text_starts(prefix, e->key) || text_starts(e->key, prefix));
+           key_scope_overlaps(meta_erase_scope(e), key_prefix(prefix));
 }
 
 /* Returns true if @d may deliver objects that @e selects. */
@@ -384,7 +384,7 @@ static void add_answer(struct census *c, const struct meta_remote *site,
 {
     kept_census_add(&c->kept, answer, site->url);
     /* Release 0.8.0 counts none for a prefix. */
-    if (c->erase->selector == META_ERASE_PREFIX &&
+    if (meta_erase_is_of_scope(c->erase) &&
         !json_is_true(answer, "counts_prefix")) {
         add_uncounted(c, site);
     }
@@ -405,11 +405,16 @@ static void count_site(struct census *c, const struct meta_remote *site)
     uint64_t age_ms =
         now_ms > c->erase->created_ms ? now_ms - c->erase->created_ms : 0;
     const struct meta_erase *e = c->erase;
+    bool is_pattern = e->selector == META_ERASE_PATTERN;
+    /* A server of release 0.8.0 ignores the pattern, and takes its head. */
+    char *head = key_scope_head(meta_erase_scope(e));
     char selection[KEPT_SELECTION_TEXT];
     const char *const *pairs = STRINGS(
         "bucket", e->bucket, "age", DECIMAL(age_ms), "device", device_of(e),
-        "selector", DECIMAL(e->selector), "key", is_of_keys(e) ? e->key : NULL,
-        "selection", e->id != 0 ? kept_census_selection(e, selection) : NULL);
+        "selector", DECIMAL(is_pattern ? META_ERASE_PREFIX : e->selector),
+        "key", is_of_keys(e) ? head : NULL, "pattern",
+        is_pattern ? e->key : NULL, "selection",
+        e->id != 0 ? kept_census_selection(e, selection) : NULL);
     struct s3_client *client = NULL;
     struct json_tree *answer;
     struct err err = {{0}};
@@ -430,6 +435,7 @@ static void count_site(struct census *c, const struct meta_remote *site)
     json_tree_free(answer);
     buf_free(&text);
     s3_client_free(client);
+    free(head);
 }
 
 /* The other side of a two-way link may have devices too, but the link's key has
@@ -565,8 +571,15 @@ int subject_answer_site(struct store *store, const struct meta_erase *e,
 static bool spares_lines(const struct meta_erase *e, const char *stem,
                          size_t len)
 {
-    return strncmp(e->key, stem, len) == 0 &&
-           (e->selector != META_ERASE_PREFIX || e->key[len] != '\0');
+    if (!meta_erase_is_of_scope(e)) {
+        return strncmp(e->key, stem, len) == 0;
+    }
+    char *prefix = mem_strndup(stem, len);
+    bool spares = key_scope_overlaps(meta_erase_scope(e), key_prefix(prefix)) &&
+                  !key_scope_has(meta_erase_scope(e), prefix);
+
+    free(prefix);
+    return spares;
 }
 
 static bool device_gathers(const struct meta_device *d,
@@ -576,7 +589,7 @@ static bool device_gathers(const struct meta_device *d,
     struct edge_policy p;
     bool found = false;
 
-    if (text_starts(e->key, prefix) &&
+    if (spares_lines(e, prefix, strlen(prefix)) &&
         device_setting_is(d, "bucket", e->bucket) &&
         subject_read_policy(d->settings, &p)) {
         /* A sealed name does not show which rule it has matched. */
@@ -595,29 +608,55 @@ static bool device_gathers(const struct meta_device *d,
     return found;
 }
 
-/* Looks for gathered objects in the folder that is the first @len bytes of the
- * key. Names that begin with a time are usually listed first. */
+/* Looks for gathered objects in @folder. Names that begin with a time are
+ * usually listed first. While *@below lasts, it also looks in the subfolders
+ * that lie on the way to the erased keys. */
 static int folder_gathers(struct store *store, const struct meta_erase *e,
-                          size_t len, bool *found, struct err *err)
+                          const char *folder, size_t *below, bool *found,
+                          struct err *err)
 {
-    char *folder = mem_strndup(e->key, len);
+    size_t len = strlen(folder);
     const struct meta_list_query q = {e->bucket, folder, .delimiter = "/",
                                       .after = "", .max = FOLDER_SAMPLE};
     struct meta_list page = {0};
     int rc = meta_list_versions(store->meta, &q, &page, err);
 
-    for (size_t i = 0; i < page.count && !*found; i++) {
+    for (size_t i = 0; i < page.count && rc == 0 && !*found; i++) {
         const struct meta_list_entry *entry = &page.entries[i];
         struct readings_name name = {.stem_len = len}; /* if it is sealed */
         if (!entry->is_prefix && has(entry, EDGE_READINGS) &&
             has(entry, EDGE_FIRST)) {
             readings_name_parse(entry->name, &name);
             *found = spares_lines(e, entry->name, name.stem_len);
+        } else if (entry->is_prefix && *below > 0 &&
+                   spares_lines(e, entry->name, strlen(entry->name))) {
+            --*below;
+            rc = folder_gathers(store, e, entry->name, below, found, err);
         }
     }
     meta_list_free(&page);
-    free(folder);
     return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+static int folders_gather(struct store *store, const struct meta_erase *e,
+                          bool *found, struct err *err)
+{
+    char *head = key_scope_head(meta_erase_scope(e));
+    size_t head_len = strlen(head);
+    int rc = 0;
+
+    free(head);
+    for (size_t len = 0;
+         len <= head_len && e->key[len] != '\0' && rc == 0 && !*found; len++) {
+        if (len == 0 || e->key[len - 1] == '/') {
+            char *folder = mem_strndup(e->key, len);
+            size_t below = len == head_len ? FOLDER_SAMPLE : 0; /* at a star */
+
+            rc = folder_gathers(store, e, folder, &below, found, err);
+            free(folder);
+        }
+    }
+    return rc;
 }
 
 /* The rules show lines that are still on a device. The objects show those of a
@@ -639,10 +678,8 @@ int subject_put_lines(struct store *store, const struct meta_erase *e,
         found = found || device_gathers(d, e);
     }
     rc = device_walk_close(&walk);
-    for (size_t len = 0; e->key[len] != '\0' && rc == 0 && !found; len++) {
-        if (len == 0 || e->key[len - 1] == '/') {
-            rc = folder_gathers(store, e, len, &found, err);
-        }
+    if (rc == 0) {
+        rc = folders_gather(store, e, &found, err);
     }
     if (found) {
         json_write_bool(w, "gathered_lines_may_remain", true);

@@ -213,6 +213,13 @@ int admin_site_devices(struct request *r, struct err *err)
     }
     e.selector =
         (enum meta_erase_selector)admin_number_or(r, "selector", selector);
+    if (admin_param(r, "pattern") != nullptr) {
+        e.selector = META_ERASE_PATTERN;
+        e.key = (char *)admin_param(r, "pattern");
+        if (key_pattern_validate(e.key, err) != 0) {
+            return err_wrap(err, ERR_BAD_INPUT, "pattern");
+        }
+    }
     e.created_ms = r->time_ms > age_ms ? r->time_ms - age_ms : 0;
     return subject_answer_site(r->store, &e, admin_param(r, "selection"),
                                r->json, err);

@@ -8,7 +8,6 @@
 #include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/number.h"
-#include "base/text.h"
 #include "fleet/handover.h"
 #include "fleet/keep_orders.h"
 #include "gateway/http/request.h"
@@ -27,7 +26,27 @@
 
 _Static_assert(STORE_POLICY_RULES_MAX <= KEEP_RETENTIONS_MAX, "all rules fit");
 
-struct keep_selector device_erasures_selector(const struct meta_erase *e)
+static struct keep_selector selector_of(const char *bucket,
+                                        struct key_scope keys,
+                                        const char *prefix)
+{
+    if (!keys.is_pattern) {
+        return keep_selector_of(KEEP_BY_PREFIX, bucket, keys.text);
+    }
+    char *sample = key_scope_sample(keys, key_prefix(prefix));
+
+    CHECK(sample != nullptr);
+    const struct keep_selector s =
+        strchr(sample, KEY_SAMPLE_ANY) == nullptr
+            ? keep_selector_of(KEEP_BY_PREFIX, bucket, sample)
+            : keep_selector_of(KEEP_BY_PATTERN, bucket, keys.text);
+
+    free(sample);
+    return s;
+}
+
+struct keep_selector device_erasures_selector(const struct meta_erase *e,
+                                              const char *prefix)
 {
     switch (e->selector) {
         case META_ERASE_VERSION:
@@ -35,13 +54,19 @@ struct keep_selector device_erasures_selector(const struct meta_erase *e)
         case META_ERASE_KEY:
             return keep_selector_of(KEEP_BY_KEY, e->bucket, e->key);
         case META_ERASE_PREFIX:
-            return keep_selector_of(KEEP_BY_PREFIX, e->bucket, e->key);
+        case META_ERASE_PATTERN:
+            return selector_of(e->bucket, meta_erase_scope(e), prefix);
         case META_ERASE_SUBJECT:
             return keep_selector_of(KEEP_BY_SUBJECT, e->field, e->value);
         default:
             CHECK(e->selector == META_ERASE_DEVICE);
             return keep_selector_of(KEEP_BY_PREFIX, e->bucket, "");
     }
+}
+
+bool device_erasures_sends(const struct store_rule *rule)
+{
+    return rule->hold || rule->minimum_ms != 0 || rule->maximum_ms != 0;
 }
 
 void device_erasures_add_rules(const struct store_policy *policy,
@@ -51,12 +76,11 @@ void device_erasures_add_rules(const struct store_policy *policy,
     for (size_t i = 0; policy != NULL && i < policy->count; i++) {
         const struct store_rule *rule = &policy->rules[i];
 
-        if ((rule->hold || rule->minimum_ms != 0 || rule->maximum_ms != 0) &&
-            (text_starts(rule->prefix, prefix) ||
-             text_starts(prefix, rule->prefix))) {
+        if (device_erasures_sends(rule) &&
+            key_scope_overlaps(rule->keys, key_prefix(prefix))) {
             out->retentions[out->retention_count++] = (struct keep_retention){
-                keep_selector_of(KEEP_BY_PREFIX, bucket, rule->prefix),
-                rule->minimum_ms, rule->maximum_ms, rule->hold};
+                selector_of(bucket, rule->keys, prefix), rule->minimum_ms,
+                rule->maximum_ms, rule->hold};
         }
     }
 }
@@ -87,7 +111,7 @@ static struct keep_selector selector_for(const struct meta_erasures_query *q,
                                          const struct meta_erase *e)
 {
     if (!q->scopes_subjects || e->selector != META_ERASE_SUBJECT) {
-        return device_erasures_selector(e);
+        return device_erasures_selector(e, meta_erasures_prefix(q));
     }
     char *field = mem_printf(KEEP_FIELD_IN_BUCKET, (int)strlen(e->bucket),
                              e->bucket, e->field);

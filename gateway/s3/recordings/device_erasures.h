@@ -23,9 +23,15 @@ struct meta_erasures_query;
 struct request;
 struct store;
 struct store_policy;
+struct store_rule;
 
-/* Returns what @e selects on a device that it concerns. */
-struct keep_selector device_erasures_selector(const struct meta_erase *e);
+/* Returns what @e selects on a device with this @prefix that it concerns. A
+ * pattern becomes a prefix if that selects the same there, because older agents
+ * know no patterns. */
+struct keep_selector device_erasures_selector(const struct meta_erase *e,
+                                              const char *prefix);
+/* Returns true if devices apply @rule to what they keep. */
+bool device_erasures_sends(const struct store_rule *rule);
 /* Adds to @out the rules of @policy, which may be NULL, that reach a device
  * with this @prefix. The device judges by them on its own, and
  * test_device_erasures.c holds it and the store to one table. */

@@ -38,7 +38,7 @@ static bool is_wanted(struct request *r)
         for (size_t i = 0; b->demands != NULL && i < b->demands->count; i++) {
             const struct store_rule *rule = &b->demands->rules[i];
             wanted = wanted || (rule->sealing == STORE_SEALING_END_TO_END &&
-                                text_starts(r->key, rule->prefix));
+                                key_scope_has(rule->keys, r->key));
         }
     }
     access_bucket_free(b);

@@ -255,9 +255,11 @@ const char *audit_words_selector(unsigned selector)
         [META_ERASE_VERSION] = "version", [META_ERASE_KEY] = "key",
         [META_ERASE_PREFIX] = "prefix",   [META_ERASE_SUBJECT] = "subject",
         [META_ERASE_DEVICE] = "device",   [META_ERASE_POLICY] = "policy",
+        [META_ERASE_PATTERN] = "pattern",
     };
 
     CHECK(selector > 0 && selector < META_ERASE_SELECTORS);
+    CHECK(selector != META_ERASE_INTERIM);
     return selectors[selector];
 }
 

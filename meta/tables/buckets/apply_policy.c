@@ -250,6 +250,20 @@ int policy_judge_zone(struct step *s, const struct command_bytes *zone,
 
 /* ---- the policy itself ---- */
 
+/* An earlier release would refuse the command, and its copy would differ. */
+uint32_t command_bucket_config_format(const void *command)
+{
+    const struct command_bucket_config *c = command;
+    struct store_policy *p = nullptr;
+    bool has_patterns =
+        c->kind == META_CONFIG_STORE_POLICY && c->value.len > 0 &&
+        store_policy_read(c->value.p, c->value.len, &p, nullptr) == 0 &&
+        store_policy_has_patterns(p);
+
+    store_policy_free(p);
+    return has_patterns ? STORE_PATTERNS_FORMAT : 0;
+}
+
 /* Nor when the bucket is empty: one that is can be deleted and made anew. */
 static int judge_weakening(struct step *s, uint64_t bucket,
                            const struct store_policy *new)

@@ -37,9 +37,11 @@ struct command_bucket_config {
     struct command_bytes bucket, value;
     enum meta_config_kind kind;
 };
+uint32_t command_bucket_config_format(const void *command);
 FIELD_LIST(bucket_config, FIELD_BUCKET(bucket),
            FIELD_U8(kind, 1, META_CONFIG_END - 1),
-           FIELD_BLOB(value, 0, META_CONFIG_MAX, .role = AS_VALUE))
+           FIELD_BLOB(value, 0, META_CONFIG_MAX, .role = AS_VALUE),
+           FIELD_WHOLE("value", .format = command_bucket_config_format))
 
 /* ---- partitions: partition.h ----
  * Each partition except the first holds a "shadow" of every bucket: a copy of

@@ -3,21 +3,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/devices/apply_fetch.h"
 #include "meta/tables/devices/command_device.h"
 
 _Static_assert(META_ERASE_PREFIX == 3 && META_ERASE_SUBJECT == 4 &&
-                   META_ERASE_DEVICE == 5,
+                   META_ERASE_DEVICE == 5 && META_ERASE_PATTERN == 8,
                "in CONCERNS");
 
-/* Its arguments are SQL expressions, of which @key and @prefix are blobs. */
+/* Its arguments are SQL expressions, of which @key and @prefix are blobs. It
+ * passes every pattern, which is_apart then decides. */
 /* clang-format off */
 #define STARTS(whole, part) \
     "(length(" part ") = 0 OR substr(" whole ", 1, length(" part ")) = " part ")"
 #define CONCERNS(selector, key, value, device, prefix)                \
-    "(" selector " = 4 OR (" selector " = 5 AND " value " = " device ")" \
+    "(" selector " IN (4, 8) OR (" selector " = 5 AND " value " = " device ")" \
     " OR (" selector " <= 3 AND " STARTS(key, prefix) ")"             \
     " OR (" selector " = 3 AND " STARTS(prefix, key) "))"
 
@@ -28,15 +30,18 @@ _Static_assert(META_ERASE_PREFIX == 3 && META_ERASE_SUBJECT == 4 &&
     "SELECT id, created, selector, bucket, key, field, value FROM erasure e" \
     " WHERE id > ?1 AND id <= ?2 AND (state = ?4) = ?5 AND (bucket = ?3 AND " \
     CONCERNS("selector", "key", "value", "?6", "CAST(?7 AS BLOB)")        \
-    " OR EXISTS (SELECT 1 FROM json_each(?9, '$.handover.former') f WHERE " \
+    " OR EXISTS (SELECT 1 FROM json_each(?8, '$.handover.former') f WHERE " \
     FORMER("bucket") " = e.bucket AND "                                   \
     CONCERNS("e.selector", "e.key", "e.value", "?6", FORMER_PREFIX) "))"  \
-    " ORDER BY id LIMIT ?8"
+    " ORDER BY id"
 
 /* A rule that has ended stays among the holdings while it has objects. */
 #define HOLDS "json_array_length(holdings, '$.rules') > 0"
 #define KEEPERS_OF_ERASURE                                                \
-    "SELECT name, settings, ifnull(mark, ''), state = ?1 FROM device"     \
+    "SELECT name, settings, ifnull(mark, ''), state = ?1, report,"        \
+    " iif(EXISTS (SELECT 1 FROM " SQL_DEVICE_FORMER "), '',"              \
+    " ifnull(" SQL_DEVICE_SETTING("prefix") ", '')) FROM device"          \
+    " LEFT JOIN device_report USING (number)"                             \
     " LEFT JOIN device_kept USING (number) WHERE number <> 0 AND (("      \
     SQL_DEVICE_SETTING("policy.keeps") " IS 1 OR " HOLDS ") AND "         \
     SQL_DEVICE_SETTING("bucket") " = ?2 AND "                             \
@@ -47,6 +52,12 @@ _Static_assert(META_ERASE_PREFIX == 3 && META_ERASE_SUBJECT == 4 &&
     CONCERNS("?3", "CAST(?4 AS BLOB)", "?5", "name", FORMER_PREFIX) "))"  \
     " ORDER BY name"
 /* clang-format on */
+
+static bool is_apart(const struct meta_erase *e, const char *prefix)
+{
+    return e->selector == META_ERASE_PATTERN &&
+           !key_scope_overlaps(key_pattern(e->key), key_prefix(prefix));
+}
 
 int meta_newest_erasure_local(struct meta *m, uint64_t *id, struct err *err)
 {
@@ -91,10 +102,31 @@ int meta_device_erasures_local(struct meta *m,
         m, READ_LOCAL, err,
         SQL(ERASURES_OF_DEVICE, U64(q->after), U64(q->upto), STRING(q->bucket),
             U64(META_ERASE_CANCELLED), U64(q->cancelled), STRING(q->device),
-            STRING(q->prefix), U64(q->max),
+            STRING(q->prefix),
             STRING(q->settings != nullptr ? q->settings : "{}")));
+    struct meta_erase *list = nullptr;
+    size_t n = 0;
 
-    return QUERY_ROWS(rows, selection_row, selection_drop, out, count);
+    while (n < q->max && query_next(&rows)) {
+        struct meta_erase e = {};
+
+        selection_row(rows.row, &e);
+        if (is_apart(&e, meta_erasures_prefix(q))) {
+            meta_erase_free(&e);
+            continue;
+        }
+        list = array_grow(list, n, sizeof e);
+        list[n++] = e;
+    }
+    int rc = query_close(&rows);
+
+    if (rc != 0) {
+        meta_erase_free_all(list, n);
+        return rc;
+    }
+    *out = list;
+    *count = n;
+    return 0;
 }
 
 int meta_store_policy_local(struct meta *m, const char *bucket, struct buf *out,
@@ -126,8 +158,13 @@ int meta_keepers_each(struct meta *m, const struct meta_erase *e,
     while (query_next(&q)) {
         struct meta_keeper k = {.name = NULL};
 
-        READ_ROW(q.row, TO(k.name), TO(k.settings), TO(k.mark), TO(k.revoked));
-        fn(arg, &k);
+        READ_ROW(q.row, TO(k.name), TO(k.settings), TO(k.mark), TO(k.revoked),
+                 TO(k.report), TO(k.prefix));
+        if (!is_apart(e, k.prefix)) {
+            fn(arg, &k);
+        }
+        free(k.prefix);
+        free(k.report);
         free(k.name);
         free(k.settings);
         free(k.mark);

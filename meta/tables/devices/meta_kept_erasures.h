@@ -29,6 +29,13 @@ struct meta_erasures_query {
     bool cancelled;       /* it finds only those, or only the others */
     size_t max;
 };
+/* Returns a prefix of all keys that the device may keep, in any of its places.
+ */
+static inline const char *meta_erasures_prefix(
+    const struct meta_erasures_query *q)
+{
+    return q->settings != nullptr ? "" : q->prefix;
+}
 /* Lists the erasures that concern a device, in order. They have only their id,
  * their time and what they select. Free them with meta_erase_free_all. */
 int meta_device_erasures_local(struct meta *m,
@@ -42,6 +49,8 @@ int meta_store_policy_local(struct meta *m, const char *bucket, struct buf *out,
 
 struct meta_keeper {
     char *name, *settings, *mark;
+    char *prefix; /* as from meta_erasures_prefix */
+    char *report; /* NULL until the device first reports */
     bool revoked;
 };
 /* Calls @fn, in the order of names, with each device that may keep recordings

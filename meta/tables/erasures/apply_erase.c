@@ -8,17 +8,20 @@
  * others a row, by the same number, of what was there when it was asked for and
  * of what was done.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/command/values.h"
 #include "meta/tables/devices/apply_fetch.h"
 #include "meta/tables/erasures/apply_ledger.h"
 #include "meta/tables/erasures/clean_marks.h"
+#include "policy/store_policy.h"
 
 struct row {
     uint64_t id;
@@ -96,6 +99,27 @@ static int set_row(struct step *s, const struct row *r)
 }
 
 /* ---- requests ---- */
+
+bool command_erase_is_valid(const void *command)
+{
+    const struct command_erase *c = command;
+
+    if (c->selector != META_ERASE_PATTERN) {
+        return c->selector != META_ERASE_INTERIM;
+    }
+    char *pattern = mem_strndup((const char *)c->key.p, c->key.len);
+    bool is_valid = key_pattern_validate(pattern, nullptr) == 0;
+
+    free(pattern);
+    return is_valid;
+}
+
+uint32_t command_erase_format(const void *command)
+{
+    const struct command_erase *c = command;
+
+    return c->selector == META_ERASE_PATTERN ? STORE_PATTERNS_FORMAT : 0;
+}
 
 static int judge_begin(struct step *s)
 {

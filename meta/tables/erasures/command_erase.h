@@ -20,16 +20,20 @@ enum meta_erase_selector {
     /* Selects the versions that have expired according to the bucket's store
      * policy (policy/store_policy.h). */
     META_ERASE_POLICY,
-    META_ERASE_SELECTORS,
     /* Only in rows: this one is an interim receipt, and no request. */
-    META_ERASE_INTERIM = META_ERASE_SELECTORS
+    META_ERASE_INTERIM,
+    META_ERASE_PATTERN, /* all versions of all keys that match a pattern */
+    META_ERASE_SELECTORS
 };
+/* These two get a struct command_erase. */
+bool command_erase_is_valid(const void *command);
+uint32_t command_erase_format(const void *command);
 /* As the @value of META_ERASE_VERSION: no older version becomes current. */
 #define META_ERASE_HIDE_OLDER "hide-older"
 struct command_erase {
     struct command_bytes bucket;
     enum meta_erase_selector selector;
-    struct command_bytes key; /* the key or prefix to erase, or "" */
+    struct command_bytes key; /* the key, prefix or pattern, or "" */
     /* For META_ERASE_VERSION, this field is the version to erase. For the other
      * selectors, the field is the current position in the Raft log
      * (meta_position); versions that are written after that position are not
@@ -50,7 +54,9 @@ FIELD_LIST(erase, FIELD_BUCKET(bucket),
            FIELD_TEXT(field, 0, META_ERASE_FIELD_MAX),
            FIELD_TEXT(value, 0, META_ERASE_VALUE_MAX),
            FIELD_TEXT(reason, 0, META_ERASE_REASON_MAX),
-           FIELD_TEXT(by, 0, META_ERASE_BY_MAX))
+           FIELD_TEXT(by, 0, META_ERASE_BY_MAX),
+           FIELD_WHOLE("selector", .valid = command_erase_is_valid,
+                       .format = command_erase_format))
 
 /* Says how an erasure made a version's bytes unreadable. */
 enum meta_erased_how {

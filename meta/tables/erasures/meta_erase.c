@@ -42,6 +42,20 @@ void meta_erase_free(struct meta_erase *e)
     *e = (struct meta_erase){.id = 0};
 }
 
+bool meta_erase_is_of_scope(const struct meta_erase *e)
+{
+    return e->selector == META_ERASE_PREFIX ||
+           e->selector == META_ERASE_PATTERN;
+}
+
+struct key_scope meta_erase_scope(const struct meta_erase *e)
+{
+    if (e->selector == META_ERASE_SUBJECT || e->selector == META_ERASE_DEVICE) {
+        return key_prefix("");
+    }
+    return (struct key_scope){e->key, e->selector == META_ERASE_PATTERN};
+}
+
 uint64_t meta_erase_place(struct meta *m, const struct meta_erase *e,
                           const char *key)
 {

@@ -20,6 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/s3/key_scope.h"
 #include "meta/command/command.h"
 #include "meta/command/values.h"
 #include "meta/tables/erasures/command_erase.h"
@@ -34,7 +35,8 @@ struct meta_erase {
     uint64_t interim_of;
     char *bucket;
     enum meta_erase_selector selector;
-    /* @key is the key or prefix to erase, or "". For META_ERASE_VERSION,
+    /* @key is the key, prefix or pattern to erase, or "". For
+     * META_ERASE_VERSION,
      * @version is the version to erase. For the other selectors, @version is
      * the log position (meta_position) at the time of the request. */
     char *key;
@@ -84,6 +86,11 @@ struct meta_erase {
     bool unplaced;
 };
 void meta_erase_free(struct meta_erase *e);
+/* Returns true if @e selects by a prefix or a pattern. */
+bool meta_erase_is_of_scope(const struct meta_erase *e);
+/* Returns a scope that has every key which @e may select. It borrows from @e.
+ */
+struct key_scope meta_erase_scope(const struct meta_erase *e);
 
 /* Returns the log position that the partition of @key had reached when the
  * erasure @e was requested. The erasure applies only to versions that were

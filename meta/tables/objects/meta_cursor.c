@@ -39,6 +39,12 @@ struct meta_cursor meta_cursor_uploads(struct meta *m, const char *bucket,
     return c;
 }
 
+void meta_cursor_limit(struct meta_cursor *c, struct key_scope scope)
+{
+    c->query.prefix = scope.is_pattern ? "" : scope.text;
+    c->query.pattern = scope.is_pattern ? scope.text : nullptr;
+}
+
 static void read_page(struct meta_cursor *c)
 {
     struct meta_list_query q = c->query;
@@ -130,6 +136,25 @@ int meta_cursor_close(struct meta_cursor *c, int rc, struct err *err)
     meta_list_free(&c->page);
     free(c->last.name);
     return rc;
+}
+
+int meta_scope_has_versions(struct meta *m, const char *bucket,
+                            struct key_scope scope, bool *has, struct err *err)
+{
+    struct meta_cursor c = meta_cursor_versions(m, bucket, "");
+
+    meta_cursor_limit(&c, scope);
+    c.query.max = 1;
+    bool found = meta_cursor_next(&c) != nullptr;
+
+    meta_cursor_skip_rest(&c);
+    int rc = meta_cursor_close(&c, 0, err);
+
+    if (rc != 0 && rc != ERR_NO_BUCKET) {
+        return rc;
+    }
+    *has = found;
+    return 0;
 }
 
 int meta_bucket_is_empty(struct meta *m, const char *bucket, bool *empty,

@@ -23,6 +23,7 @@
 #include <stddef.h>
 
 #include "base/err.h"
+#include "base/s3/key_scope.h"
 #include "meta/meta.h"
 
 struct meta_cursor {
@@ -53,6 +54,10 @@ struct meta_cursor meta_cursor_versions(struct meta *m, const char *bucket,
                                         const char *prefix);
 struct meta_cursor meta_cursor_uploads(struct meta *m, const char *bucket,
                                        const char *prefix);
+
+/* Limits @c, which has read nothing yet, to the keys of @scope. Its text must
+ * outlive the cursor. */
+void meta_cursor_limit(struct meta_cursor *c, struct key_scope scope);
 
 /* Returns the next entry, or NULL at the end or after an error. The entry is
  * valid until the next call that reads from @c. */
@@ -97,6 +102,11 @@ int meta_each_bucket(struct meta *m,
                      int (*fn)(void *arg, const char *bucket, struct err *err),
                      void *arg, struct err *err);
 
+/* Sets *@has to whether a key in @scope has a version or a delete marker. A
+ * bucket that does not exist has none. */
+[[nodiscard]] int meta_scope_has_versions(struct meta *m, const char *bucket,
+                                          struct key_scope scope, bool *has,
+                                          struct err *err);
 /* Sets *@empty to whether @bucket has no version and no delete marker. */
 int meta_bucket_is_empty(struct meta *m, const char *bucket, bool *empty,
                          struct err *err);

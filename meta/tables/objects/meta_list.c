@@ -7,9 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/s3/key_scope.h"
 #include "meta/read/meta_internal.h"
 
 /* Opens the rows of a bucket from the bytes @from on. */
@@ -53,6 +55,25 @@ void list_position_skip(struct list_position *at, const void *p, size_t len)
     if (!at->end) {
         at->key[at->len - 1]++;
     }
+}
+
+void list_position_seek(struct list_position *at, const char *pattern,
+                        const void *key, size_t len, struct query *rows)
+{
+    [[gnu::cleanup(buf_free)]] struct buf next = {};
+
+    static_assert(KEY_SCOPE_MAX == META_KEY_MAX);
+    at->end = !key_pattern_seek(pattern, key, len, &next);
+    query_close(rows);
+    if (!at->end) {
+        list_position_set(at, next.data, next.len);
+    }
+}
+
+bool list_pattern_misses(const char *pattern, const void *key, size_t len)
+{
+    return pattern != nullptr &&
+           !key_scope_match(key_pattern(pattern), key, len, nullptr);
 }
 
 size_t meta_common_prefix(const struct meta_list_query *q, const uint8_t *name,
@@ -181,6 +202,11 @@ static int collect(struct walk *w,
     while (w->rows.status == 0 && walk_next(w, err)) {
         struct meta_list_entry *e;
         size_t common = meta_common_prefix(w->q, w->key, w->key_len);
+        if (list_pattern_misses(w->q->pattern, w->key, w->key_len)) {
+            list_position_seek(&w->position, w->q->pattern, w->key, w->key_len,
+                               &w->rows);
+            continue;
+        }
         if (list.count == w->q->max) {
             list.truncated = true;
             break;

@@ -44,6 +44,15 @@ static void skip_all_with(struct walk *w, const void *p, size_t len)
     w->current = w->history = (struct rows){.have = false};
 }
 
+/* Goes on behind the key at hand in @t, which the pattern does not match. No
+ * key of either table lies before it. */
+static void skip_mismatch(struct walk *w, struct rows *t)
+{
+    query_close(t == &w->current ? &w->history.q : &w->current.q);
+    list_position_seek(&w->position, w->q->pattern, t->key, t->key_len, &t->q);
+    w->current = w->history = (struct rows){.have = false};
+}
+
 /* ---- where it begins ---- */
 
 /* The number of the newest version of the key, and of its null version; 0 when
@@ -294,6 +303,10 @@ static int collect(struct walk *w, struct meta_list *list, struct err *err)
     while (rc == 0 && (rc = next(w, &t, err)) == 0 && t != NULL) {
         struct meta_list_entry *e;
         size_t common = meta_common_prefix(w->q, t->key, t->key_len);
+        if (list_pattern_misses(w->q->pattern, t->key, t->key_len)) {
+            skip_mismatch(w, t);
+            continue;
+        }
         if (list->count == w->q->max) {
             list->truncated = true;
             break;

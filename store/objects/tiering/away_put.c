@@ -547,7 +547,8 @@ static int judge_policy(const struct json_node *document, const char *own,
                                                &policy, NULL) != 0);
     for (size_t i = 0; policy != NULL && i < policy->count && rc == 0; i++) {
         const struct store_rule *rule = &policy->rules[i];
-        if (rule->maximum_ms > 0 && overlaps(rule->prefix, own)) {
+        if (rule->maximum_ms > 0 &&
+            key_scope_overlaps(rule->keys, key_prefix(own))) {
             rc = err_set(err, ERR_PRECONDITION,
                          "the rule %s of the policy of the remote's bucket "
                          "deletes what the class stores below %s",

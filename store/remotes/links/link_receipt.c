@@ -132,12 +132,13 @@ static void ask(struct inquiry *q, struct site *s)
 static bool may_have_keys(const struct inquiry *q)
 {
     bool by_name =
-        q->e->selector == META_ERASE_KEY || q->e->selector == META_ERASE_PREFIX;
+        q->e->selector == META_ERASE_KEY || meta_erase_is_of_scope(q->e);
     bool may = !by_name || s3_replication_removes(&q->rules, q->e->key, true);
 
-    for (size_t i = 0;
-         i < q->rules.count && q->e->selector == META_ERASE_PREFIX; i++) {
-        may = may || text_starts(q->rules.rules[i].prefix, q->e->key);
+    for (size_t i = 0; i < q->rules.count && meta_erase_is_of_scope(q->e);
+         i++) {
+        may = may || key_scope_overlaps(key_prefix(q->rules.rules[i].prefix),
+                                        meta_erase_scope(q->e));
     }
     return may;
 }
@@ -221,6 +222,34 @@ static bool is_last_page(const struct meta_erase *e,
     return page->next_key == NULL;
 }
 
+/* Replaces @page by the next one that may have keys of the erasure. */
+static int list_next(const struct inquiry *q, const struct site *s,
+                     struct s3_versions *page)
+{
+    const struct key_scope scope = meta_erase_scope(q->e);
+    char *head = key_scope_head(scope);
+    char *skip_to =
+        page->count > 0
+            ? key_scope_skip(scope, page->items[page->count - 1].key)
+            : nullptr;
+    const struct s3_list_versions l = {
+        .bucket = q->rules.bucket,
+        .prefix = head,
+        .after_key = skip_to != nullptr ? skip_to : page->next_key,
+        .after_version = skip_to != nullptr ? nullptr : page->next_version};
+    struct s3_versions more;
+    struct err err = {};
+    int rc = s3_client_list_versions(s->client, &l, &more, &err);
+
+    free(skip_to);
+    free(head);
+    if (rc == 0) {
+        s3_versions_free(page);
+        *page = more;
+    }
+    return rc;
+}
+
 /* Looks through the remote's versions for one that the erasure has left. */
 static enum verdict search(const struct inquiry *q, const struct site *s)
 {
@@ -230,23 +259,15 @@ static enum verdict search(const struct inquiry *q, const struct site *s)
     size_t next = 0;
 
     for (bool listed = false; verdict == NONE; listed = true) {
-        const struct s3_list_versions l = {.bucket = q->rules.bucket,
-                                           .prefix = q->e->key,
-                                           .after_key = page.next_key,
-                                           .after_version = page.next_version};
-        struct s3_versions more;
-        struct err err = {{0}};
         if (listed && next == page.count && is_last_page(q->e, &page)) {
             verdict = CONFIRMED;
         } else if (clock_mono_ms() >= end_ms) {
             verdict = judge_too_large(q, s);
         } else if (next < page.count) {
             verdict = judge_listed(q, s, &page.items[next++]);
-        } else if (s3_client_list_versions(s->client, &l, &more, &err) != 0) {
+        } else if (list_next(q, s, &page) != 0) {
             verdict = UNKNOWN;
         } else {
-            s3_versions_free(&page);
-            page = more;
             next = 0;
         }
     }
@@ -311,21 +332,23 @@ static int see_upload(void *uploads, const char *path, const char *text,
 static enum verdict search_uploads(const struct inquiry *q,
                                    const struct site *s)
 {
-    const char *const pairs[] = {"uploads", "",        "encoding-type", "url",
-                                 "prefix",  q->e->key, nullptr};
+    char *head = key_scope_head(meta_erase_scope(q->e));
+    const char *const pairs[] = {"uploads", "",   "encoding-type", "url",
+                                 "prefix",  head, nullptr};
     const struct s3_put p = {.bucket = q->rules.bucket};
     uint64_t asked_ms = clock_real_ms(), lead_ms = 0;
     struct uploads u = {.q = q};
     struct http_response r = {};
     struct err err = {};
+    int rc = s3_client_call(s->client, "GET", &p, pairs, &r, &err);
 
-    if (s3_client_call(s->client, "GET", &p, pairs, &r, &err) != 0) {
+    free(head);
+    if (rc != 0) {
         return UNKNOWN;
     }
     note_lead(&r, asked_ms, &lead_ms);
     u.until_ms = ended_ms(q->e) + lead_ms + DATE_STEP_MS;
-    int rc = xml_walk(r.body.data, r.body.len, see_upload, &u, &err);
-
+    rc = xml_walk(r.body.data, r.body.len, see_upload, &u, &err);
     http_response_free(&r);
     buf_free(&u.key);
     if (u.may_be_left) {

@@ -25,6 +25,7 @@
 #include "store/remotes/sites/site_group.h"
 #include "store/remotes/sites/site_ledger.h"
 #include "store/remotes/sites/site_owners.h"
+#include "store/remotes/sites/site_patterns.h"
 #include "store/remotes/sites/site_renames.h"
 #include "store/remotes/sites/site_rotation.h"
 #include "store/remotes/sites/site_rules.h"
@@ -196,13 +197,17 @@ static int reach(struct store *store, const struct site *site, const char *ca,
     if (rc == 0) {
         rc = expect_site(client, site, err);
     }
+    if (rc == 0) {
+        rc = site_patterns_validate_peer(store, client, site->url, err);
+        s3_client_free(client);
+        return rc;
+    }
     s3_client_free(client);
-    if (rc != 0 && strstr(err->text, HTTP_BAD_CERTIFICATE) != NULL) {
+    if (strstr(err->text, HTTP_BAD_CERTIFICATE) != NULL) {
         return ERR_PRECONDITION; /* the message has the URL already */
     }
-    return rc == 0 ? 0
-                   : err_wrap(err, ERR_PRECONDITION,
-                              "cannot reach the new site at %s", site->url);
+    return err_wrap(err, ERR_PRECONDITION, "cannot reach the new site at %s",
+                    site->url);
 }
 
 int site_invite(struct store *store, const void *p, size_t len, struct err *err)
@@ -633,6 +638,14 @@ static int plan(struct joining *j, struct err *err)
 
     if (rc == 0) {
         rc = site_rules_join(&j->here, j->client, &j->there, err);
+    }
+    if (rc == 0) {
+        rc =
+            site_patterns_validate_peer(j->store, j->client, j->asked.url, err);
+    }
+    if (rc == 0) {
+        rc =
+            site_patterns_validate_others(j->store, &j->there, j->cluster, err);
     }
     site_rules_note_sharing(&j->first);
     site_own_cluster(j->store, own);

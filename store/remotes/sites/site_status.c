@@ -13,9 +13,11 @@
 #include "meta/meta.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/replication/command_link.h"
+#include "policy/store_policy.h"
 #include "store/keys/remote.h"
 #include "store/remotes/sites/site_group.h"
 #include "store/remotes/sites/site_ledger.h"
+#include "store/remotes/sites/site_patterns.h"
 #include "store/remotes/sites/site_rotation.h"
 #include "store/remotes/sites/site_rules.h"
 #include "store/remotes/sites/site_secret.h"
@@ -208,6 +210,8 @@ int site_status(struct store *store, bool alone, struct json_writer *w,
     /* Without this, a site of release 0.8.0 would report a failure. */
     json_write_bool(w, "can_block_sse_c", true);
     json_write_bool(w, "shares_rules", site_rules_are_shared(&s.stored));
+    json_write_bool(w, SITE_TAKES_PATTERNS,
+                    meta_format(store->meta) >= STORE_PATTERNS_FORMAT);
     json_write_u64(w, "unchecked", own.backlog.unchecked);
     put_backlog(w, &own);
     json_write_array(w, "sites");

@@ -71,7 +71,7 @@ static void write_restrictions(struct json_writer *w, size_t site,
     json_write_object(w, nullptr);
     json_write_textf(w, "name", "site-%zu-rule-%zu", site + 1, number);
     json_write_textf(w, "about", "Only some sites had %s", text);
-    copy(w, rule, STRINGS("prefix", "privacy"));
+    copy(w, rule, STRINGS("prefix", "pattern", "privacy"));
     json_write_object(w, "retention");
     copy(w, rule,
          STRINGS("retention.minimum", "retention.mode", "retention.hold"));

@@ -203,6 +203,28 @@ def test_a_data_policy_shows_its_effect_before_it_is_saved(page, store):
     page.sees("by rule \u201ckeep\u201d")
 
 
+def test_a_pattern_is_entered_and_shown(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="kinds")
+    for key in "d1/cam/a", "d2/cam/a", "d1/temp/a":
+        s3.put_object(Bucket="kinds", Key=key, Body=b"")
+    page.go("#/policy/kinds")
+    page.press("Add rule")
+    page.fill(**{"name": "pictures", "pattern": "*/cam/", "'retention.maximum'": "30d"})
+    page.press("Review")
+    page.sees("Deleted later\n2 versions")
+    page.press("Save")
+    page.sees("pattern */cam/", "table")
+    page.go("#/erasures/kinds")
+    page.press("Erase\u2026")
+    page.choose(by="All objects that match a pattern, such as fleet/*/cam/")
+    page.fill(value="*/temp/")
+    page.press("Preview")
+    page.sees("Erase 1 version?")
+    page.press("Erase permanently")
+    page.sees("kinds: all objects that match the pattern */temp/")
+
+
 def test_a_calendar_says_when_what_may_go(page, store):
     """Of three objects: one kept until a day, one on hold, one by nothing. Then more
     than it looks at without being asked."""

@@ -66,6 +66,20 @@ def simulate(store, request):
     return make
 
 
+def test_a_star_within_a_keeping_device_needs_a_new_agent(store, simulate):
+    def erase(pattern):
+        return store.raw().request("POST", path="/-/erasures", query={"bucket": "sensors", "pattern": pattern, "dry-run": ""})
+
+    bus = simulate("bus")
+    post(store, "/policy", KEEP, name="bus")
+    bus.become("0.8.0")
+    assert json.loads(erase("*/cam/").body)["keeping_devices"] == 1
+    assert b"the device bus keeps recordings" in erase("bus/*/raw/").body
+    assert erase("other/*/raw/").status == 200
+    bus.become("0.9.0")
+    assert erase("bus/*/raw/").status == 200
+
+
 def test_a_policy_is_refused_for_a_device_whose_agent_is_too_old(store, simulate):
     simulate("van").become("0.4.0")
     for group in "plain", "nested":

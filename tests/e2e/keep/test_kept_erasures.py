@@ -132,6 +132,16 @@ def test_only_what_began_before_the_erasure_goes(store, make_device):
     d.proper({"cam/2": b"another version"})
 
 
+def test_a_pattern_reaches_the_recordings_that_match(store, make_device):
+    d = keep(make_device())
+    for folder in "cam/front/", "cam/rear/raw/", "cam/rear/rawer/", "cam/raw/":
+        record(d, folder, 10)
+    assert gap(d, erase(store, pattern="other/*/")) is None
+    await_gap(d, erase(store, pattern="*/cam/front/"))
+    await_gap(d, erase(store, pattern="*/cam/*/raw/"))
+    assert fetch_all(d) == {"cam/rear/rawer/000", "cam/raw/000"}
+
+
 def test_the_store_takes_no_kept_object_before_the_confirmation(store):
     with contextlib.closing(edge_device.Device(store, "van", "sensors")) as van:
         erase(store, key="bus/secret")

@@ -36,7 +36,7 @@ def privacy(**more):
     return rule(privacy=more)
 
 GOOD = [
-    rule(), rule(prefix="", about="why"),
+    rule(), rule(prefix="", about="why"), rule(pattern="fleet/*/cam/"), rule(pattern="*/"),
     retention(minimum="90min"), retention(minimum="7y", mode="compliance"),
     retention(maximum="30d", at_end="erase", versions=0, hold=False),
     privacy(sealing="none"), privacy(sealing="cluster", key="k"),
@@ -57,6 +57,7 @@ BAD = [
     [], {}, {"version": 1, "bucket": "abc"}, {**rule(), "version": 2},
     {**rule(), "bucket": "ab"}, {**rule(), "more": 1}, {**rule(), "rules": []},
     {**rule(), "rules": [{}]}, rule(colour=1), rule(name=""), rule(prefix=3),
+    rule(pattern="a/"), rule(pattern="a/*"), rule(pattern="a*/*/"), rule(pattern="/*/"), rule(pattern="*/", prefix=""),
     rule(retention=[]), retention(minimum="7"), retention(minimum=7),
     retention(minimum="1w"), retention(maximum="6m"), retention(mode="compliance"),
     retention(minimum="1d", mode="x"), retention(at_end="delete"),
@@ -87,7 +88,7 @@ def test_the_schema_says_what_the_parser_takes(tmp_path):
     with open(os.path.join(DOCS, "policy.schema.json"), encoding="utf-8") as f:
         schema = jsonschema.Draft202012Validator(json.load(f))
     file = tmp_path / "policy.json"
-    shown = [example(b) for b in ("trades", "cctv", "customers", "clinic")]
+    shown = [example(b) for b in ("trades", "cctv", "customers", "clinic", "sensors")]
     for good, policy in [(True, p) for p in GOOD + shown] + [
             (False, p) for p in BAD]:
         file.write_text(json.dumps(policy))

@@ -52,6 +52,14 @@ static const struct selection selections[] = {
     {META_ERASE_PREFIX, "cam/a", "cam/a", NULL, true},
     {META_ERASE_PREFIX, "cam/a/", "cam/a", NULL, false},
     {META_ERASE_PREFIX, "a", "cam/a", NULL, false},
+    {META_ERASE_PREFIX, "cam/*/", "cam/a/b", NULL, false},
+    {META_ERASE_PREFIX, "cam/*/", "cam/*/b", NULL, true},
+    {META_ERASE_PATTERN, "*/a/", "cam/a/b", NULL, true},
+    {META_ERASE_PATTERN, "*/a/", "cam/ab/b", NULL, false},
+    {META_ERASE_PATTERN, "cam/*/raw/", "cam/a/raw/b", NULL, true},
+    {META_ERASE_PATTERN, "cam/*/raw/", "cam/a/b/raw/c", NULL, false},
+    {META_ERASE_PATTERN, "cam/*/raw/", "cam//raw/b", NULL, false},
+    {META_ERASE_PATTERN, "*/*/", "cam/a", NULL, false},
     {META_ERASE_SUBJECT, "17", "cam/a", "17", true},
     {META_ERASE_SUBJECT, "17", "cam/17", NULL, false},
     {META_ERASE_SUBJECT, "17", "cam/a", "", false},
@@ -90,7 +98,7 @@ static bool store_selects(const struct meta_erase *e,
 static bool device_selects(const struct meta_erase *e,
                            const struct selection *row)
 {
-    const struct keep_selector selector = device_erasures_selector(e);
+    const struct keep_selector selector = device_erasures_selector(e, FOLDER);
     struct keep_candidate c = {.delivered = true}; /* as the store has it */
     bool selected;
 
@@ -123,10 +131,29 @@ static void both_select_the_same_objects(void **state)
     }
 }
 
+static void older_agents_get_a_pattern_as_a_prefix_if_it_is_one(void **)
+{
+    const struct meta_erase e = {.bucket = (char *)BUCKET,
+                                 .selector = META_ERASE_PATTERN,
+                                 .key = (char *)"fleet/*/cam/"};
+    const struct keep_selector own = device_erasures_selector(&e, "fleet/d7/");
+    const struct keep_selector literal =
+        keep_selector_of(KEEP_BY_PREFIX, BUCKET, "fleet/d7/cam/");
+
+    assert_int_equal(own.kind, KEEP_BY_PREFIX);
+    assert_int_equal(own.length, literal.length);
+    assert_memory_equal(own.digest, literal.digest, KEEP_DIGEST);
+    assert_int_equal(device_erasures_selector(&e, "fleet/d7").kind,
+                     KEEP_BY_PATTERN);
+}
+
 /* ---- what a rule locks ---- */
 
 #define RULE(name, prefix, retention)             \
     "{\"name\":\"" name "\",\"prefix\":\"" prefix \
+    "\",\"retention\":{" retention "}}"
+#define PATTERN(name, pattern, retention)           \
+    "{\"name\":\"" name "\",\"pattern\":\"" pattern \
     "\",\"retention\":{" retention "}}"
 #define HOLD "\"hold\":true"
 #define MINIMUM(age, mode) "\"minimum\":\"" age "\",\"mode\":\"" mode "\""
@@ -152,6 +179,11 @@ static const struct retention retentions[] = {
     {RULE("a", "", MAXIMUM("2d")), 2 * DAY_MS - 1, KEEP_UNLOCKED},
     {RULE("a", "", MAXIMUM("2d")), 2 * DAY_MS, KEEP_EXPIRED},
     {RULE("a", "cam/b", MAXIMUM("2d")), 3 * DAY_MS, KEEP_UNLOCKED},
+    {PATTERN("a", "*/", HOLD), 0, KEEP_LOCKED},
+    {PATTERN("a", "*/", MAXIMUM("2d")), 2 * DAY_MS, KEEP_EXPIRED},
+    {PATTERN("a", "*/*/", MAXIMUM("2d")), 2 * DAY_MS, KEEP_UNLOCKED},
+    {PATTERN("a", "door/*/", MAXIMUM("2d")), 2 * DAY_MS, KEEP_UNLOCKED},
+    {RULE("a", "*/", MAXIMUM("2d")), 2 * DAY_MS, KEEP_UNLOCKED},
     /* The strictest of several rules counts. */
     {RULE("a", "", MAXIMUM("9d")) "," RULE("b", FOLDER, MAXIMUM("2d")),
      3 * DAY_MS, KEEP_EXPIRED},
@@ -226,6 +258,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_select_the_same_objects),
+        cmocka_unit_test(older_agents_get_a_pattern_as_a_prefix_if_it_is_one),
         cmocka_unit_test(both_lock_and_expire_the_same_objects),
     };
 

@@ -52,6 +52,41 @@ static uint32_t needed(struct buf *b)
     return c.format;
 }
 
+static uint32_t needed_for_rule(const char *member)
+{
+    struct buf b = {}, policy = {};
+
+    buf_printf(&policy,
+               "{\"version\":1,\"bucket\":\"abc\","
+               "\"rules\":[{\"name\":\"a\",\"%s\":\"*/\"}]}",
+               member);
+    COMMAND(&b, BUCKET_CONFIG, .bucket = BYTES("abc"),
+            .kind = META_CONFIG_STORE_POLICY, .value = bytes_of_buf(&policy));
+    buf_free(&policy);
+    return needed(&b);
+}
+
+static void a_pattern_waits_for_all_servers(void **)
+{
+    struct command_erase e = {
+        BYTES("abc"), META_ERASE_PREFIX, BYTES("*/"), 1,
+        BYTES(""),    BYTES(""),         BYTES(""),   BYTES("")};
+    struct buf b = {};
+    struct command c;
+
+    assert_in_range(needed_for_rule("prefix"), 1, 14);
+    assert_int_equal(needed_for_rule("pattern"), 15);
+    COMMAND(&b, ERASE_REQUEST, .erase = e);
+    assert_in_range(needed(&b), 1, 14);
+    e.selector = META_ERASE_PATTERN;
+    COMMAND(&b, ERASE_REQUEST, .erase = e);
+    assert_int_equal(needed(&b), 15);
+    e.key = bytes_of(""); /* It would match every key. */
+    COMMAND(&b, ERASE_REQUEST, .erase = e);
+    assert_int_not_equal(command_decode(b.data, b.len, &c, NULL), 0);
+    buf_free(&b);
+}
+
 static void an_option_may_need_more_than_its_command(void **state)
 {
     const struct command_user_put user = {.name = BYTES("u"),
@@ -74,6 +109,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cluster_reads_what_its_oldest_server_does),
         cmocka_unit_test(this_program_reads_what_it_writes),
+        cmocka_unit_test(a_pattern_waits_for_all_servers),
         cmocka_unit_test(an_option_may_need_more_than_its_command),
     };
 

@@ -19,6 +19,7 @@
 #include "meta/tables/objects/command_object.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/random_command.h"
+#include "tests/lib/random_scope.h"
 
 #define ROWS_MAX 4000
 
@@ -343,12 +344,94 @@ static void a_page_costs_the_same_deep_in_a_long_history(void **state)
     base_close(&b);
 }
 
+/* ---- patterns ---- */
+
+static void a_pattern_lists_what_matches_and_nothing_else(void **)
+{
+    static struct row want[ROWS_MAX];
+    char key[RANDOM_NAME_MAX], pattern[RANDOM_NAME_MAX];
+    size_t listed = 0;
+    unsigned seed = 1;
+    struct base b;
+
+    init(&b);
+    versioning(&b, META_VERSIONING_ENABLED);
+    for (int i = 0; i < 800; i++) {
+        random_path(&seed, key);
+        if (i % 4 == 0) {
+            del(&b, key, META_VERSION_CURRENT);
+        } else {
+            put(&b, key);
+        }
+    }
+    for (int i = 0; i < 60; i++) {
+        struct meta_list_query q = {
+            .bucket = "b", .prefix = "", .delimiter = "", .pattern = pattern};
+        size_t all = model(&b, &q, want), count = 0;
+        regex_t matcher;
+
+        random_pattern(&seed, pattern);
+        model_compile(key_pattern(pattern), &matcher);
+        for (size_t k = 0; k < all; k++) {
+            if (model_has(&matcher, want[k].key)) {
+                want[count++] = want[k];
+            }
+        }
+        regfree(&matcher);
+        for (q.max = 1; q.max <= 1000; q.max *= 10) {
+            page_through(&b, q, want, count);
+        }
+        listed += count;
+    }
+    assert_true(listed > 1000);
+    base_close(&b);
+}
+
+/* Each of these lies before, between or behind the folders that match. */
+static void put_others(struct base *b, int from, int to)
+{
+    static const char *const folders[] = {
+        "a/",     "f/1/",       "f/1/cam-old/", "f/1/camera/",
+        "f/2/a/", "f/3/2/cam/", "f//cam/",      "g/1/cam/"};
+    char key[64];
+
+    for (int i = from; i < to; i++) {
+        snprintf(key, sizeof key, "%s%d", folders[i % 8], i / 16);
+        put(b, key);
+    }
+}
+
+static void a_pattern_costs_the_same_however_much_it_skips(void **)
+{
+    const struct meta_list_query q = {.bucket = "b",
+                                      .prefix = "",
+                                      .delimiter = "",
+                                      .after = "",
+                                      .max = 10,
+                                      .pattern = "f/*/cam/"};
+    struct base b;
+
+    init(&b);
+    versioning(&b, META_VERSIONING_ENABLED);
+    put(&b, "f/1/cam/a");
+    put(&b, "f/2/cam/a");
+    put_others(&b, 0, 32);
+    cost(&b, &q); /* prepares the statements */
+    uint64_t few = cost(&b, &q);
+
+    put_others(&b, 32, 3200);
+    assert_int_equal(cost(&b, &q), few);
+    base_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pages_of_any_size_agree_with_a_model),
         cmocka_unit_test(any_version_is_a_marker),
         cmocka_unit_test(a_null_marker_that_is_gone_starts_its_key_anew),
+        cmocka_unit_test(a_pattern_lists_what_matches_and_nothing_else),
+        cmocka_unit_test(a_pattern_costs_the_same_however_much_it_skips),
         cmocka_unit_test(a_missing_bucket_and_long_prefixes_are_answered),
         cmocka_unit_test(a_page_costs_the_same_deep_in_a_long_history),
     };

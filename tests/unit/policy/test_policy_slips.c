@@ -94,13 +94,19 @@ static void minutes_are_stored_as_seconds(void **)
 
 static int note(void *lines, const struct policy_slip *slip, struct err *)
 {
-    buf_printf(lines, "%s; unless %s\n", slip->text,
-               slip->unless_key != nullptr ? slip->unless_key : "nothing");
+    buf_printf(
+        lines, "%s; unless %s\n", slip->text,
+        slip->unless_key.text != nullptr ? slip->unless_key.text : "nothing");
     return 0;
 }
 
 #define HOLD(prefix) \
     "'rules':[{'name':'a','prefix':'" prefix "','retention':{'hold':true}}]"
+#define PATTERN(pattern) \
+    "'rules':[{'name':'a','pattern':'" pattern "','retention':{'hold':true}}]"
+#define BESIDE_SEALED(pattern)                                          \
+    "'rules':[{'name':'a','prefix':'p/','privacy':{'names':'sealed'}}," \
+    "{'name':'b','pattern':'" pattern "','retention':{'hold':true}}]"
 #define MAXIMUM(prefix, time)                \
     "'rules':[{'name':'a','prefix':'" prefix \
     "','retention':{"                        \
@@ -119,6 +125,19 @@ static void slips_are_found_unless_they_are_stored_already(void **)
         {HOLD("gate/*"), nullptr, "write \"gate/\"; unless gate/*"},
         {HOLD("*"), nullptr, "write \"\""},
         {HOLD("*.mp4"), nullptr, "no wildcard"},
+        {HOLD("fleet/*/cam/"), nullptr, "write \"pattern\": \"fleet/*/cam/\""},
+        {HOLD("fleet/*/cam/"), HOLD("fleet/*/cam/"), nullptr},
+        {HOLD("fleet/*/cam/"), PATTERN("fleet/*/cam/"), "no wildcard"},
+        {PATTERN("fleet/*/cam/"), nullptr, nullptr},
+        {PATTERN("cctv/*/cam/"), nullptr, "write \"*/cam/\"; unless cctv/\n"},
+        {PATTERN("${GROUP}/*/"), nullptr, "no variable"},
+        {BESIDE_SEALED("p/*/cam/"), nullptr,
+         "rules[1].pattern: \"p/*/cam/\" would match no key: names are sealed"},
+        {BESIDE_SEALED("p/cam/*/"), nullptr, "names are sealed"},
+        {BESIDE_SEALED("p/*/AAAAAAAAAAAAAAAAAAAAAAAA/"), nullptr,
+         "names are sealed"},
+        {BESIDE_SEALED("p/AAAAAAAAAAAAAAAAAAAAAAAA/*/"), nullptr, nullptr},
+        {BESIDE_SEALED("*/cam/"), nullptr, nullptr},
         {HOLD("/gate/"), nullptr, "write \"gate/\"; unless /gate/"},
         {HOLD("./gate/"), nullptr, "write \"gate/\""},
         {HOLD("s3://cctv/gate/"), nullptr, "write \"gate/\""},

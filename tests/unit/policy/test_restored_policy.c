@@ -18,6 +18,7 @@
     HEAD "\"redact\":{\"metadata\":[\"x\"]},\"rules\":[" rules "]}"
 #define RULE(name, members) "{\"name\":\"" name "\"," members "}"
 #define BELOW(prefix) "\"prefix\":\"" prefix "\","
+#define MATCHING(pattern) "\"pattern\":\"" pattern "\","
 #define FOR(user) \
     "\"privacy\":{\"sealing\":\"cluster\",\"may_open\":[\"" user "\"]}"
 #define ENDS(time) "\"retention\":{\"maximum\":\"" time "\"}"
@@ -46,6 +47,10 @@ static void the_privacy_is_the_later_one(void **)
          POLICY(RULE("a", FOR("eve")) "," RULE("privacy-1", FOR("ann"))),
          POLICY(RULE("a", BELOW("x/") ENDS("9d")) "," RULE(
              "privacy-2", FOR("eve")) "," RULE("privacy-1", FOR("ann")))},
+        {false, POLICY(RULE("a", BELOW("*/") ENDS("9d"))),
+         POLICY(RULE("a", MATCHING("*/") FOR("eve"))),
+         POLICY(RULE("a", BELOW("*/") ENDS("9d")) "," RULE(
+             "privacy-1", MATCHING("*/") FOR("eve")))},
         {true, REDACTING(RULE("a", FOR("eve"))), POLICY(RULE("a", FOR("ann"))),
          REDACTING(RULE("a", FOR("eve")) "," RULE("privacy-1", FOR("ann")))},
     };

@@ -448,6 +448,70 @@ static void a_declared_policy_keeps_the_locks_that_it_lacks(void **state)
         POLICY(RULE("a", "p", DAYS(2)) "," RULE("kept-1", "", DAYS(2))));
 }
 
+/* ---- patterns ---- */
+
+#define PATTERN(name, pattern, retention)           \
+    "{\"name\":\"" name "\",\"pattern\":\"" pattern \
+    "\",\"retention\":{" retention "}}"
+
+static void a_star_is_a_wildcard_only_in_a_pattern(void **)
+{
+    struct store_policy *p =
+        read_rules(RULE("old", "a/*/", HOLD) "," PATTERN("new", "b/*/", HOLD));
+
+    assert_false(store_policy_lock(p, "a/x/k", 5, 0).hold);
+    assert_true(store_policy_lock(p, "a/*/k", 5, 0).hold);
+    assert_true(store_policy_lock(p, "b/x/k", 5, 0).hold);
+    store_policy_free(p);
+    a_rule_is_refused("\"prefix\":\"\",\"pattern\":\"*/\"",
+                      "rules[1].pattern: a rule has a prefix or a pattern, but "
+                      "not both");
+    a_rule_is_refused("\"pattern\":\"a/\"",
+                      "rules[1].pattern: has no *, so give it as a prefix");
+}
+
+static void privacy_follows_a_pattern(void **)
+{
+    struct store_policy *p = read_rules(
+        "{\"name\":\"a\",\"pattern\":\"f/*/p/\",\"privacy\":{\"names\":"
+        "\"sealed\",\"sealing\":\"cluster\",\"may_open\":[\"ann\"]}}");
+    const char *sealed = "f/long-name/p/AAAAAAAAAAAAAAAAAAAAAAAA";
+
+    assert_null(store_policy_readable(p, sealed, strlen(sealed)));
+    assert_non_null(store_policy_readable(p, "f/d/p/k", 7));
+    assert_non_null(store_policy_closed(p, "f/d/p/k", false, "bob"));
+    assert_null(store_policy_closed(p, "f/d/", false, "bob"));
+    assert_non_null(store_policy_closed(p, "f/d/", true, "bob"));
+    assert_null(store_policy_closed(p, "f/d/q", true, "bob"));
+    store_policy_free(p);
+}
+
+static void no_pattern_weakens_compliance(void **)
+{
+    assert_true(
+        weakens(PATTERN("a", "f/*/", STRICT(9)), RULE("a", "f/*/", STRICT(9))));
+    assert_true(
+        weakens(RULE("a", "f/", STRICT(9)), PATTERN("a", "f/*/", STRICT(9))));
+    assert_false(
+        weakens(PATTERN("a", "f/*/", STRICT(9)), RULE("a", "f/", STRICT(9))));
+    assert_false(
+        weakens(RULE("a", "f/d/", STRICT(9)), PATTERN("a", "f/*/", STRICT(9))));
+    /* Only f/d/cam/ has the mode of one rule and the minimum of the other. */
+    assert_true(weakens(
+        RULE("a", "f/d/", STRICT(1)) "," PATTERN("b", "f/*/cam/", DAYS(9)),
+        RULE("a", "f/d/", STRICT(1))));
+    assert_false(weakens(
+        RULE("a", "g/d/", STRICT(1)) "," PATTERN("b", "f/*/cam/", DAYS(9)),
+        RULE("a", "g/d/", STRICT(1))));
+}
+
+static void a_kept_lock_keeps_its_pattern(void **)
+{
+    assert_kept(POLICY(PATTERN("b", "p/*/", HOLD)),
+                POLICY(RULE("a", "p/*/", HOLD)),
+                POLICY(RULE("a", "p/*/", HOLD) "," PATTERN("b", "p/*/", HOLD)));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -462,6 +526,10 @@ int main(void)
         cmocka_unit_test(an_envelope_is_for_those_that_are_named),
         cmocka_unit_test(a_rule_adds_only_what_the_version_lacks),
         cmocka_unit_test(a_declared_policy_keeps_the_locks_that_it_lacks),
+        cmocka_unit_test(a_star_is_a_wildcard_only_in_a_pattern),
+        cmocka_unit_test(privacy_follows_a_pattern),
+        cmocka_unit_test(no_pattern_weakens_compliance),
+        cmocka_unit_test(a_kept_lock_keeps_its_pattern),
         cmocka_unit_test(compliance_only_gets_stricter),
         cmocka_unit_test(servers_stand_where_all_that_they_have_may_be),
     };

@@ -94,6 +94,22 @@ static void each_kind_has_its_rule_of_time(void **state)
     }
 }
 
+static void a_pattern_covers_as_a_prefix_does(void **)
+{
+    struct meta_erase prefix = request(META_ERASE_PREFIX), pattern = prefix;
+
+    pattern.selector = META_ERASE_PATTERN;
+    for (int kind = 0; kind < EVIDENCE_KINDS; kind++) {
+        const struct erase_evidence v = evidence(kind, ASKED - 1);
+
+        pattern.key = (char *)"*/";
+        assert_int_equal(erase_coverage(&pattern, &v),
+                         erase_coverage(&prefix, &v));
+        pattern.key = (char *)"*/a/";
+        assert_int_equal(erase_coverage(&pattern, &v), ERASE_SPARES);
+    }
+}
+
 static void a_cancelled_request_covers_nothing(void **state)
 {
     struct meta_erase e = request(META_ERASE_PREFIX);
@@ -122,7 +138,7 @@ static void a_selector_takes_its_own_and_no_others(void **state)
         struct erase_evidence v = evidence(kind, ASKED - 1);
         v.attrs = attrs.data;
         v.attrs_len = attrs.len;
-        for (int by = META_ERASE_VERSION; by < META_ERASE_SELECTORS; by++) {
+        for (int by = META_ERASE_VERSION; by <= META_ERASE_POLICY; by++) {
             struct meta_erase e = request(by);
             expect(table[kind].selectors, by - META_ERASE_VERSION, e, v);
             e.key = (char *)other_keys[by];
@@ -161,6 +177,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_has_its_rule_of_time),
+        cmocka_unit_test(a_pattern_covers_as_a_prefix_does),
         cmocka_unit_test(a_cancelled_request_covers_nothing),
         cmocka_unit_test(a_selector_takes_its_own_and_no_others),
         cmocka_unit_test(a_detail_counts_only_for_its_kinds),

@@ -56,6 +56,24 @@ static void restrictions_add_up_and_only_common_deletions_stay(void **state)
     }
 }
 
+static void a_restriction_keeps_its_pattern(void **)
+{
+    static const char *const differing[] = {
+        RULES("{\"name\":\"a\",\"pattern\":\"*/cam/"
+              "\",\"retention\":{\"hold\":true}}"),
+        ""};
+    struct store_policy *p = nullptr;
+    struct buf text = {};
+    struct err err = {};
+
+    assert_int_equal(site_upgrade_merge(differing, 2, &text, &err), 0);
+    assert_int_equal(store_policy_read(text.data, text.len, &p, &err), 0);
+    assert_true(store_policy_lock(p, "d/cam/a", 7, 0).hold);
+    assert_false(store_policy_lock(p, "d/log/a", 7, 0).hold);
+    store_policy_free(p);
+    buf_free(&text);
+}
+
 static void a_setting_of_the_whole_bucket_stays_unless_two_differ(void **state)
 {
     const char *const subjects[] = {"", POLICY("\"subject\":\"person\""),
@@ -77,6 +95,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(restrictions_add_up_and_only_common_deletions_stay),
+        cmocka_unit_test(a_restriction_keeps_its_pattern),
         cmocka_unit_test(a_setting_of_the_whole_bucket_stays_unless_two_differ),
     };
 
