@@ -341,8 +341,8 @@ static void on_signal(int number)
 static int keep_folder(const struct options *o, struct readings_job *job,
                        struct err *err)
 {
-    char *source =
-        mem_printf("s3://%s/%s", job->source.bucket, job->source.prefix);
+    char *source = mem_printf("s3://%s/%s", job->source.bucket,
+                              readings_scope(&job->source).text);
     static const char *const shapes[2][2] = {{"", "flat"},
                                              {"senml", "senml flat"}};
     struct readings_folder folder = {
@@ -413,6 +413,12 @@ static int run(const struct options *o, struct readings_job *job,
     return o->output != nullptr ? keep_folder(o, job, err) : pass(o, job, err);
 }
 
+/* A lone * at the end is a pattern too, which lacks its slash. */
+static bool is_pattern(const char *key)
+{
+    return key_pattern_has_star(key) || strcmp(name_last(key), "*") == 0;
+}
+
 /* Finds every mistake that it can before a folder is created. */
 static int check(const struct options *o, const char *place,
                  const struct cli_target *target, struct readings_job *job,
@@ -426,6 +432,15 @@ static int check(const struct options *o, const char *place,
     }
     if (!text_utf8(target->key, strlen(target->key))) {
         return err_set(err, ERR_BAD_INPUT, "the prefix is not valid UTF-8");
+    }
+    if (is_pattern(target->key) &&
+        key_pattern_validate(target->key, err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "the pattern %s", target->key);
+    }
+    if (is_pattern(target->key) && o->names != nullptr) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--names: a pattern cannot match sealed names; give the "
+                       "folder above its *, and choose with --where");
     }
     if (objection(o) != NULL) {
         return err_set(err, ERR_BAD_INPUT, "%s", objection(o));
@@ -465,9 +480,14 @@ static int act(void *options, int rest, char **argv, struct err *err)
         job.source.names = &names;
     }
     if (rc == 0) {
+        const struct key_scope keys = {target.key, is_pattern(target.key)};
+        char *head = key_scope_head(keys);
+
         job.source.bucket = target.bucket;
-        job.source.prefix = target.key;
+        job.source.prefix = head;
+        job.source.pattern = keys.is_pattern ? keys.text : nullptr;
         rc = run(o, &job, err);
+        free(head);
     }
     mem_wipe(&names, sizeof names);
     unseal_identities_free(&job.identities);
@@ -482,7 +502,8 @@ const struct cli_command cli_readings = {
     "turn devices' readings into Parquet, CSV or JSON Lines",
     "Fetch the readings and log lines that devices have stored in objects "
     "named TIME-ID.jsonl, open them on this machine, and print them. No key "
-    "and no plaintext reaches a server.\n\n"
+    "and no plaintext reaches a server. A * in place of a folder stands for "
+    "any one folder, as in 's3://sensors/fleet/*/temp/'.\n\n"
     "With --output, keep a folder of hourly Parquet files instead, for DuckDB, "
     "pandas and the like. A repeated run fetches only the hours that have "
     "changed. The output is not encrypted.\n\n"

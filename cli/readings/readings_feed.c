@@ -402,10 +402,11 @@ static int follow(struct run *run, struct err *err)
 
 int readings_feed_run(const struct readings_feed *f, struct err *err)
 {
-    struct run run = {.feed = f,
-                      .job = *f->job,
-                      .source = mem_printf("s3://%s/%s", f->job->source.bucket,
-                                           f->job->source.prefix)};
+    struct run run = {
+        .feed = f,
+        .job = *f->job,
+        .source = mem_printf("s3://%s/%s", f->job->source.bucket,
+                             readings_scope(&f->job->source).text)};
     struct err unsaved = {};
     int rc = 0;
 

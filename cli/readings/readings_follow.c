@@ -78,7 +78,7 @@ static int choose_path(const struct readings_job *job,
     }
     endpoint = cli_endpoint(o);
     all = mem_printf("%s\n%s/%s\n%s", endpoint, job->source.bucket,
-                     job->source.prefix, choices);
+                     readings_scope(&job->source).text, choices);
     digest_of(DIGEST_SHA256, all, strlen(all), sum);
     text_hex(sum, NAME_BYTES, name);
     rc = fs_mkdirs(folder, err);

@@ -369,9 +369,9 @@ int readings_live_poll(struct readings_live *l, struct readings_poll *p,
     p->pieces = 0;
     p->has_deletion = false;
     rc = ask(l,
-             STRINGS("live", "", "prefix", l->job->source.prefix, "wait",
-                     DECIMAL(p->wait_ms), "age", DECIMAL(p->age_max_ms),
-                     "after", (const char *)after.data),
+             STRINGS("live", "", "prefix", l->job->source.prefix, "pattern",
+                     l->job->source.pattern, "wait", DECIMAL(p->wait_ms), "age",
+                     DECIMAL(p->age_max_ms), "after", (const char *)after.data),
              &body, err);
     if (rc == 0) {
         rc = take_answer(l, &body, p, err);
@@ -463,14 +463,15 @@ int readings_live_list(struct readings_live *l, enum readings_which which,
                                         [READINGS_NONE] = "none"};
     struct json_tree *page = nullptr;
     struct buf body = {};
-    int rc = ask(
-        l,
-        STRINGS("arrivals", names[which], "prefix", l->job->source.prefix,
-                "since", listing->since, "since-ms", DECIMAL(listing->since_ms),
-                "until", listing->until, "after", listing->after, "partition",
-                DECIMAL(listing->partition), "depth",
-                listing->depth > 0 ? DECIMAL(listing->depth) : nullptr),
-        &body, err);
+    int rc =
+        ask(l,
+            STRINGS("arrivals", names[which], "prefix", l->job->source.prefix,
+                    "pattern", l->job->source.pattern, "since", listing->since,
+                    "since-ms", DECIMAL(listing->since_ms), "until",
+                    listing->until, "after", listing->after, "partition",
+                    DECIMAL(listing->partition), "depth",
+                    listing->depth > 0 ? DECIMAL(listing->depth) : nullptr),
+            &body, err);
 
     if (rc == 0 && (json_tree_read_large(body.data, body.len, PAGE_NODES_MAX,
                                          &page, nullptr) != 0 ||

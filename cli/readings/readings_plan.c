@@ -312,6 +312,11 @@ static void take(struct listing *l, const struct s3_object *listed)
 
     free(l->skip_to);
     l->skip_to = nullptr;
+    if (s->pattern != nullptr && !key_scope_has(readings_scope(s), name)) {
+        p->other_sealed += seal_name_formed(name, len);
+        l->skip_to = key_scope_skip(readings_scope(s), name);
+        return;
+    }
     if (s->names != NULL &&
         seal_name_open(s->names, listed->key, len, &plain, NULL) == 0 &&
         plain.len > 0) {

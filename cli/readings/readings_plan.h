@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/s3/key_scope.h"
 #include "cli/readings/readings_search.h"
 
 struct err;
@@ -24,7 +25,8 @@ struct seal_names;
 
 struct readings_source {
     const char *bucket;
-    const char *prefix;             /* as the store knows it */
+    const char *prefix;  /* as the store knows it */
+    const char *pattern; /* NULL, or what keys below @prefix must match too */
     const struct seal_names *names; /* NULL unless names are sealed */
     struct readings_span period;    /* selects the objects that reach into it */
     bool has_own_times; /* The rows get their times from their content. */
@@ -33,6 +35,13 @@ struct readings_source {
     bool needs_no_rule; /* as in struct readings_object, for all small ones */
     size_t objects_max; /* 0 stands for READINGS_OBJECTS_MAX */
 };
+
+/* Returns the pattern of @s, or else its prefix. */
+static inline struct key_scope readings_scope(const struct readings_source *s)
+{
+    return s->pattern != nullptr ? key_pattern(s->pattern)
+                                 : key_prefix(s->prefix);
+}
 
 enum readings_kind {
     READINGS_LINES,

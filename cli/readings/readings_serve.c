@@ -146,7 +146,7 @@ static char *describe(const struct readings_source *s)
     char *plain =
         s->names != nullptr ? objects_plain_key(s->names, s->prefix) : nullptr;
     char *text = mem_printf("s3://%s/%s", s->bucket,
-                            plain != nullptr ? plain : s->prefix);
+                            plain != nullptr ? plain : readings_scope(s).text);
 
     free(plain);
     return text;

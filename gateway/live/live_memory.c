@@ -346,7 +346,8 @@ static bool selects(const struct meta_erase *e, const struct live_piece *p)
                                           .attrs = (uint8_t *)p->attrs,
                                           .attrs_len = p->attrs_len};
 
-    if (strcmp(e->bucket, p->bucket) != 0 || e->selector >= META_ERASE_POLICY) {
+    if (strcmp(e->bucket, p->bucket) != 0 || e->selector == META_ERASE_POLICY ||
+        e->selector == META_ERASE_INTERIM) {
         return false;
     }
     return erase_selects(e, &entry) ||

@@ -18,6 +18,7 @@
 #include "gateway/http/request.h"
 #include "gateway/live/arrival_newest.h"
 #include "gateway/live/arrival_place.h"
+#include "gateway/live/live_pattern.h"
 #include "meta/tables/devices/meta_kept_erasures.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/meta_arrivals.h"
@@ -196,6 +197,7 @@ static int walk(struct request *r, struct page *p, struct err *err)
     const struct meta_arrivals asked = {
         .bucket = r->bucket,
         .prefix = request_param_text(r, "prefix"),
+        .pattern = request_param(r, "pattern"),
         .rows_max = PAGE_ROWS_MAX,
         .visit = visit,
         .look_back = look_back,
@@ -329,7 +331,7 @@ void s3_arrivals(struct request *r)
     struct page p = {};
     struct err err = {};
 
-    if (request_bucket(r, nullptr) &&
+    if (request_bucket(r, nullptr) && live_pattern_validate(r) &&
         request_ok(r, find_present(r->store, &p.until, &err), &err) &&
         read_page(r, &p)) {
         (void)request_ok(r, write_page(r, &p, &err), &err);

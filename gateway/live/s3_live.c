@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/s3/key_scope.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/seal/seal.h"
@@ -17,6 +18,7 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/live/live_hub.h"
+#include "gateway/live/live_pattern.h"
 #include "gateway/s3/sealed/edge_open.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/identity/access.h"
@@ -90,6 +92,7 @@ static void give(struct request *r, struct poll *p, struct live_piece piece)
 /* Adds the new pieces to the answer. Returns false after an error reply. */
 static bool collect(struct request *r, struct poll *p)
 {
+    const char *pattern = request_param(r, "pattern");
     struct buf found = {};
     struct err err = {};
     struct wire_reader in;
@@ -108,6 +111,10 @@ static bool collect(struct request *r, struct poll *p)
         }
         if (piece.site != r->target->site) {
             continue; /* It was for an earlier bucket of this name. */
+        }
+        if (pattern != nullptr &&
+            !key_scope_has(key_pattern(pattern), piece.key)) {
+            continue;
         }
         rc = authorize(r, &piece);
         p->answer.denied += rc == ERR_DENIED;
@@ -188,7 +195,8 @@ static bool read_poll(struct request *r, struct poll *p)
         return reply_refuse(r, S3_InvalidArgument,
                             "prefix: must have at most %d bytes", META_KEY_MAX);
     }
-    if (!request_param_u64(r, "wait", 0, 0, WAIT_MAX_MS, &wait_ms) ||
+    if (!live_pattern_validate(r) ||
+        !request_param_u64(r, "wait", 0, 0, WAIT_MAX_MS, &wait_ms) ||
         !request_param_u64(r, "age", LIVE_JOIN_MS, 0, INT64_MAX,
                            &p->query.age_max_ms) ||
         !s3_target_wait(r)) {

@@ -15,6 +15,7 @@ struct walk {
     struct buf leap;
     size_t rows;
     bool is_stopped, has_ended;
+    bool is_skipping; /* the pattern does not match @key */
 };
 
 /* Returns the row that @q is at, with its key in @key. */
@@ -41,19 +42,30 @@ static void visit(struct walk *w, const struct query *q)
         w->has_ended = true;
         return;
     }
+    if (list_pattern_misses(w->asked->pattern, row.key, w->key->len)) {
+        w->is_skipping = true;
+        w->is_stopped = ++w->rows >= w->asked->rows_max;
+        return;
+    }
     w->is_stopped = !w->asked->visit(w->asked->arg, &row, &w->leap) ||
                     ++w->rows >= w->asked->rows_max;
 }
 
-/* Goes on until the visitor leaps. */
+/* Goes on until the visitor leaps, or the pattern skips. */
 static int step(struct walk *w, struct err *err)
 {
-    struct list_position from;
-    struct query q;
+    struct list_position from = {};
+    struct query q = {};
 
+    w->is_skipping = false;
     if (w->key->len == 0 ||
         strcmp((const char *)w->key->data, w->asked->prefix) < 0) {
         list_position_set(&from, w->asked->prefix, strlen(w->asked->prefix));
+    } else if (list_pattern_misses(w->asked->pattern, w->key->data,
+                                   w->key->len)) {
+        list_position_seek(&from, w->asked->pattern, w->key->data, w->key->len,
+                           &q);
+        w->has_ended = from.end;
     } else {
         list_position_set(&from, w->key->data, w->key->len);
         list_position_step(&from);
@@ -62,7 +74,8 @@ static int step(struct walk *w, struct err *err)
                  SQL("SELECT key, size, modified, seq, attrs FROM version"
                      " WHERE bucket = ?1 AND key >= ?2 ORDER BY key",
                      U64(w->bucket), BLOB_OF(from.key, from.len)));
-    while (!w->is_stopped && !w->has_ended && w->leap.len == 0) {
+    while (!w->is_stopped && !w->has_ended && !w->is_skipping &&
+           w->leap.len == 0) {
         if (query_next(&q)) {
             visit(w, &q);
         } else {

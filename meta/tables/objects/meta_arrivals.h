@@ -27,6 +27,7 @@ struct meta_arrival {
 
 struct meta_arrivals {
     const char *bucket, *prefix;
+    const char *pattern; /* as in struct meta_list_query */
     size_t rows_max;
     /* Returns false to end the walk after this row. It may put a greater key
      * into the empty @leap. The rows before that key then go to @look_back,

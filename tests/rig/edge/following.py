@@ -73,7 +73,7 @@ class Fleet:
         self.recipient = subprocess.run([GODWIT, "identity", "create", "--output", self.key], check=True,
                                         capture_output=True, text=True).stdout.split()[-1]
         self.opening = [] if seal == "cluster" else ["--identity", self.key]
-        self.count = 0
+        self.count, self.source = 0, "s3://sensors/"
         store.client().create_bucket(Bucket="sensors")
 
     def device(self, *flags, rights=(), policy=POLICY, store=None, name=None):
@@ -88,7 +88,7 @@ class Fleet:
         return d
 
     def words(self, *flags):
-        return ["readings", "s3://sensors/", "--ca", self.store.tls_ca, *self.opening, *flags]
+        return ["readings", self.source, "--ca", self.store.tls_ca, *self.opening, *flags]
 
     def env(self, store=None, keys=None):
         access, secret = keys or self.store.credentials

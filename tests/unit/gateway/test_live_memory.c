@@ -206,6 +206,23 @@ static void an_erasure_clears_only_the_pieces_that_it_may_select(void **)
     live_memory_free(m);
 }
 
+static void an_erasure_by_pattern_takes_the_pieces_that_match(void **)
+{
+    struct live_memory *m = live_memory_new();
+    const struct live_piece doomed = piece_of(1, "d1/t/k", 1);
+    const struct meta_erase erasure = {.id = 1,
+                                       .bucket = (char *)doomed.bucket,
+                                       .selector = META_ERASE_PATTERN,
+                                       .key = (char *)"*/t/"};
+
+    follow(m, LIVE_SELF, "");
+    add(m, doomed, true);
+    add(m, piece_of(2, "d2/u/k", 2), true);
+    live_memory_erase(m, 0, &erasure, 1);
+    assert_pieces(m, (struct live_query){.prefix = "", .erasure = 1}, 0, "2 ");
+    live_memory_free(m);
+}
+
 static void stored_objects_displace_no_waiting_lines(void **)
 {
     struct live_memory *m = live_memory_new();
@@ -302,6 +319,7 @@ int main(void)
         cmocka_unit_test(it_stays_within_its_bounds),
         cmocka_unit_test(objects_erasures_and_revocations_clear_pieces),
         cmocka_unit_test(an_erasure_clears_only_the_pieces_that_it_may_select),
+        cmocka_unit_test(an_erasure_by_pattern_takes_the_pieces_that_match),
         cmocka_unit_test(stored_objects_displace_no_waiting_lines),
         cmocka_unit_test(the_newest_objects_come_with_their_parts_in_any_order),
         cmocka_unit_test(a_place_is_read_as_it_was_written),

@@ -7,12 +7,15 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
 
+#include "meta/tables/objects/meta_arrivals.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "tests/lib/partitions.h"
+#include "tests/lib/random_scope.h"
 
 #define KEYS "aabbbc" /* a version for each letter */
 
@@ -115,10 +118,113 @@ static void only_a_bucket_that_was_read_is_empty(void **state)
     assert_false(empty);
 }
 
+/* ---- patterns ---- */
+
+struct tally {
+    regex_t model;
+    size_t found, pages;
+};
+
+static bool count_arrival(void *arg, const struct meta_arrival *row,
+                          struct buf *)
+{
+    struct tally *t = arg;
+
+    assert_true(model_has(&t->model, row->key));
+    t->found++;
+    return true;
+}
+
+/* A page has one row, so the pages count the rows that were read. */
+static void walk_arrivals(struct meta *m, const char *pattern, struct tally *t)
+{
+    const struct meta_arrivals asked = {.bucket = "b",
+                                        .prefix = "",
+                                        .pattern = pattern,
+                                        .rows_max = 1,
+                                        .visit = count_arrival,
+                                        .arg = t};
+    struct buf after = {};
+
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        do {
+            assert_int_equal(
+                meta_arrivals_walk(meta_partition(m, i), &asked, &after, NULL),
+                0);
+            t->pages++;
+        } while (after.len > 0);
+    }
+    buf_free(&after);
+}
+
+static size_t count_matches(struct meta_cursor c, const regex_t *model)
+{
+    const struct meta_list_entry *e;
+    size_t count = 0;
+
+    c.query.max = 3;
+    while ((e = meta_cursor_next(&c)) != NULL) {
+        assert_true(c.query.pattern == NULL || model_has(model, e->name));
+        count += model_has(model, e->name);
+    }
+    assert_int_equal(meta_cursor_close(&c, 0, NULL), 0);
+    return count;
+}
+
+static void every_walk_finds_just_what_a_pattern_matches(void **)
+{
+    char text[RANDOM_NAME_MAX];
+    struct store s = store_new(2);
+    unsigned seed = 1;
+
+    assert_int_equal(bucket_create(s.m, "b"), 0);
+    for (int i = 0; i < 150; i++) {
+        random_path(&seed, text);
+        assert_int_equal(put(s.m, text, "text"), 0);
+    }
+    for (int i = 0; i < 50; i++) {
+        struct meta_cursor c = meta_cursor_objects(s.m, "b", "");
+        struct tally t = {};
+
+        random_pattern(&seed, text);
+        model_compile(key_pattern(text), &t.model);
+        size_t all = count_matches(c, &t.model);
+
+        meta_cursor_limit(&c, key_pattern(text));
+        assert_int_equal(count_matches(c, &t.model), all);
+        walk_arrivals(s.m, text, &t);
+        assert_int_equal(t.found, all);
+        regfree(&t.model);
+    }
+    store_free(&s);
+}
+
+static void arrivals_read_one_row_of_a_folder_that_is_skipped(void **)
+{
+    struct store s = store_new(1);
+    struct tally t = {};
+    char key[32];
+
+    assert_int_equal(bucket_create(s.m, "b"), 0);
+    assert_int_equal(put(s.m, "d/t/k", "text"), 0);
+    for (int i = 0; i < 40; i++) {
+        snprintf(key, sizeof key, "d/%s/%d", i % 2 == 0 ? "cam" : "video", i);
+        assert_int_equal(put(s.m, key, "text"), 0);
+    }
+    model_compile(key_pattern("*/t/"), &t.model);
+    walk_arrivals(s.m, "*/t/", &t);
+    assert_int_equal(t.found, 1);
+    assert_int_equal(t.pages, 4); /* the last one finds the end */
+    regfree(&t.model);
+    store_free(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_walk_goes_on_where_a_page_ends),
+        cmocka_unit_test(every_walk_finds_just_what_a_pattern_matches),
+        cmocka_unit_test(arrivals_read_one_row_of_a_folder_that_is_skipped),
         cmocka_unit_test(a_stopped_walk_is_not_complete),
         cmocka_unit_test(a_failure_is_not_the_end),
         cmocka_unit_test(only_a_bucket_that_was_read_is_empty),
