@@ -78,7 +78,9 @@ def test_patterns_wait_for_the_last_server_and_outlast_a_restore(three: Cluster,
     for member in three.members:
         member.stop()
     first.cli("catalogue", "restore", "--data", first.data, "--from", str(tmp_path / "backup"), "--force")
-    first.start()
+    for member in second, third:
+        member.cli("catalogue", "rejoin", "--data", member.data, "--yes")
+    three.start_all()
     assert [first.raw().get("bkt", key).status for key in ("d/cam/a", "d/temp/a")] == [404, 200]
 
 

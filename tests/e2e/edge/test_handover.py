@@ -255,6 +255,22 @@ def test_recordings_and_their_erasures_stay_the_former_owners(store, customer, s
     wait(lambda: d.flush() or "taxis" not in d.shown()["policy"])
 
 
+def test_a_pattern_reaches_the_recordings_in_a_former_place(store, customer, signer):
+    former, new = customer("trams", KEEP), customer("ferries", KEEP)
+    d = Machine(former, "tram", "--update-key", signer.public)
+    for name in "front/old", "rear/old":
+        d.give("cam/" + name, b"x", x_godwit_duration="1ms")
+    new.takes(d, signer)
+    d.reaches("done")
+    d.give("cam/front/new", b"x", x_godwit_duration="1ms")
+    assert "kept on 1 device" in cli(store, "erase", "s3://trams/trams/*/cam/front/", "--pattern", "--dry-run")[1]
+    cli(store, "erase", "s3://trams/trams/*/cam/front/", "--pattern")
+    wait(lambda: d.flush() or d.status()["kept_objects"] == 2)
+    fetch(d)
+    d.flush()
+    assert (list(former.has(d)), list(new.has(d))) == (["cam/rear/old"], ["cam/front/new"])
+
+
 def test_the_place_decides_when_the_cluster_decrypts(store, customer, signer):
     former = customer("first", terms=("--seal", "cluster"))
     customer("second", terms=("--seal", "cluster", "--write-only"))

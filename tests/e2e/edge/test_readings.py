@@ -219,6 +219,7 @@ def test_the_erasure_of_a_key_says_that_its_line_remains(make_device, store):
     assert warns("t/a", "--wait") and not warns("other")
     give(d, {"gather": [{"prefix": "undelivered/"}]})
     assert warns("t/deep/", "--recursive") and warns("undelivered/a", "--recursive")
+    assert warns("*/deep/", "--pattern") and not warns("*/", "--pattern")
     assert not warns("t/", "--recursive")
 
 
