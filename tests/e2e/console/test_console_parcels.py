@@ -25,6 +25,7 @@ def test_the_pages_show_a_parcel(tmp_path):
         assert device.ask("POST", "report", json.dumps(
             {"parcel": "downloading", "parcel_serial": serial, "parcel_sources": True,
              "parcel_missing": 60}))[0] == 204
+        device.disconnect()
         assert "downloading 40%" in edge(s, "send", "--group", "cams")
         page = browser_module.Browser(s.console_endpoint)
         try:
