@@ -58,6 +58,10 @@ def refuse(fleet: Fleet, folder: str) -> Figures:
     return {"reached": rollout["selected"] - rollout["held"], "seconds": rollout["halted_ms"] / 1000 - begun}
 
 
+def cell(value: float) -> str:
+    return f"{value:,}" if isinstance(value, int) else text_of(value)
+
+
 METHOD = f"""\
 The group's policy goes to {", ".join(f"{share}%" for share in SHARES)} of the devices. After each command, all devices report at the same instant over
 their open connections. Those that are told of another policy fetch it and report again, as the agent does; they do not check its signature.
@@ -83,7 +87,7 @@ def measure(result: Any) -> None:
         halt = refuse(fleet, folder)
     lines = [f"| share of {count:,} devices | " + " | ".join(f"{share}%" for share in SHARES) + " |",
              "|---" * (len(SHARES) + 1) + "|",
-             *(f"| {name} | " + " | ".join(text_of(c[name]) for c in columns) + " |" for name in columns[0]), "",
+             *(f"| {name} | " + " | ".join(cell(c[name]) for c in columns) + " |" for name in columns[0]), "",
              f"Without a rollout, the same reports take {plain['seconds']:.1f} seconds, and "
              f"{total(plain['kinds']):.1f} processor seconds.", "",
              f"The policy that is refused halted after {halt['seconds']:.1f} seconds, and reached "
