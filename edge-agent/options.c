@@ -60,7 +60,8 @@ const struct config_row agent_table[] = {
     {"lines-wait", CONFIG_DURATION, AT(sources.wait_ms), "10s", 10, 86400000,
      "TIME",
      "Collect the lines of each --tail, --command or --syslog source for this "
-     "long, then store them as one object."},
+     "long, then store them as one object. A gather rule joins such objects "
+     "before they are delivered."},
     {"lines-count", CONFIG_UINT, AT(sources.count), "1000", 1, 100000, "N",
      "Store the lines of a --tail, --command or --syslog source as one object "
      "as soon as this many have been collected."},

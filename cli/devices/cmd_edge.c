@@ -52,7 +52,8 @@ static const struct config_row table[] = {
         "fetch: with --objects or --playlist, the identity that seals the "
         "device's names."),
     ROW("gather", LIST, gather, NULL, 0, 0, "PREFIX",
-        "enroll: gather the readings below PREFIX, which follows the device's "
+        "enroll: gather the readings and log lines below PREFIX, which follows "
+        "the device's "
         "own prefix, into one object an hour. With --uses, this applies to the "
         "whole group."),
     ROW("read", BOOL, read, NULL, 0, 0, NULL,

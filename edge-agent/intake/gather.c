@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/base64.h"
+#include "edge-agent/intake/gather_group.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "edge-agent/intake/intake_live.h"
 #include "edge-agent/intake/redact.h"
@@ -29,9 +30,6 @@
  * 2^20 above that. */
 #define ID_DISTANCE_MAX ((uint64_t)1 << 18)
 #define MARK_BITS 48
-/* The last slot takes the labels that find no other, and ends with each write.
- * To close a waiting group instead would thrash when subjects take turns. */
-#define SLOTS (GATHER_GROUPS_MAX + 1)
 #define OWN_META 3                      /* fields that pieces have too */
 #define LABEL_MAX (INTAKE_META_MAX + 2) /* with the subject and sorted-by */
 /* An object is sparse if its wait ends with so few readings. The status names a
@@ -41,50 +39,6 @@
 #define KEPT_LANE 1 /* the ring tells groups apart by their tags */
 /* Groups close early when their pieces fill such a part of a rule's space. */
 #define KEPT_PIECES_PARTS 8
-
-/* Where a run of a group's readings begins. */
-struct start {
-    size_t at; /* in the text */
-    uint64_t count;
-    uint64_t marks; /* how many all groups had before */
-    uint64_t time_ms;
-};
-
-struct group {
-    const struct edge_gather *rule; /* only compared; NULL: not in use */
-    int keep_rule;                  /* -1: none */
-    struct intake_arrival arrival;
-    uint8_t class_id;
-    char *folder;     /* "BUCKET/" and the prefixes */
-    struct buf label; /* names and values, each with its NUL */
-    struct buf text;  /* secret */
-    struct buf index;
-    size_t indexed; /* the place of its last entry */
-    uint64_t count, last_ms, tag;
-    struct start first, unwritten;
-    /* Followers may get the lines between these two (intake_live.h). */
-    struct start untaken, uncommitted;
-    struct start recap;          /* where its last recap began */
-    size_t ever_taken;           /* bytes */
-    struct list_node waiters;    /* for the readings not yet written */
-    uint64_t write_ms, close_ms; /* deadlines, monotonic */
-    uint8_t lane;                /* 0: it has no pieces */
-    uint64_t first_id, pieces;
-};
-
-struct gather {
-    struct intake *in;
-    struct group groups[SLOTS];
-    size_t unwritten;   /* readings */
-    size_t since_write; /* readings since all were written */
-    uint64_t taken;
-    uint64_t sparse[EDGE_GATHER_MAX]; /* objects in a row, for each rule */
-    /* A ring of the latest marks, each with its group's number above it. */
-    uint64_t marks[INTAKE_MARKS_MAX];
-    uint64_t mark_count;
-    size_t live_turn;    /* the group whose lines are taken next */
-    unsigned new_pieces; /* since the last recap */
-};
 
 /* ---- lines ---- */
 
@@ -275,6 +229,13 @@ static void describe(const struct gather *g, const struct group *group,
         d->meta[texts - 2] = EDGE_INDEX;
         d->meta[texts - 1] = (const char *)group->index.data;
     }
+    if (group->is_log) { /* Readers know a log by its lack of the others. */
+        texts = 0;
+        d->meta[texts++] = EDGE_FIRST;
+        d->meta[texts++] = text_iso8601(from->earliest_ms, d->first);
+        d->meta[texts++] = EDGE_LAST;
+        d->meta[texts++] = text_iso8601(from->latest_ms, d->last);
+    }
     for (size_t at = 0; at < group->label.len; texts++) {
         CHECK(texts < sizeof d->meta / sizeof d->meta[0]);
         d->meta[texts] = (const char *)group->label.data + at;
@@ -314,24 +275,24 @@ static int store(struct gather *g, struct group *group,
 }
 
 /* Writes the readings that are not written yet: as a piece if the group has a
- * lane, else as an ordinary object. Returns false if they were refused. */
-static bool write_rest(struct gather *g, struct group *group)
+ * lane, else as an ordinary object. */
+static int write_rest(struct gather *g, struct group *group, struct err *err)
 {
-    struct err err = {{0}};
     int code;
 
     if (group->unwritten.count == group->count) {
-        return true;
+        return 0;
     }
-    code = group->keep_rule < 0 ? spool_lanes_begin(g->in->spool, &err) : 0;
+    code = group->keep_rule < 0 ? spool_lanes_begin(g->in->spool, err) : 0;
     if (code == 0) {
-        code = store(g, group, &group->unwritten, group->lane, &err);
+        code = store(g, group, &group->unwritten, group->lane, err);
     }
-    intake_join(g->in, &group->waiters, code, err.text);
+    intake_join(g->in, &group->waiters, code, err->text);
     g->unwritten -= (size_t)(group->count - group->unwritten.count);
-    group->unwritten = (struct start){group->text.len, group->count, 0, 0};
+    group->unwritten =
+        (struct start){.at = group->text.len, .count = group->count};
     group->pieces += code == 0;
-    return code == 0;
+    return code;
 }
 
 static void clear(struct group *group)
@@ -370,9 +331,30 @@ static void end_group(struct gather *g, struct group *group, bool replace)
     clear(group);
 }
 
-static void close_group(struct gather *g, struct group *group)
+void gather_group_close(struct gather *g, struct group *group)
 {
-    end_group(g, group, write_rest(g, group));
+    end_group(g, group, write_rest(g, group, &(struct err){}) == 0);
+}
+
+void gather_group_abandon(struct gather *g, struct group *group)
+{
+    CHECK(group->unwritten.count == group->count);
+    end_group(g, group, false);
+}
+
+int gather_group_write(struct gather *g, struct group *group, struct err *err)
+{
+    if (group->lane == 0 && group < &g->groups[GATHER_GROUPS_MAX]) {
+        group->lane =
+            group->keep_rule < 0 ? spool_lane_open(g->in->spool) : KEPT_LANE;
+        group->first_id = spool_coming_id(g->in->spool);
+    }
+    int code = write_rest(g, group, err);
+
+    if (code != 0 || group->lane == 0) {
+        gather_group_abandon(g, group);
+    }
+    return code;
 }
 
 static bool has_many_pieces(struct gather *g, int keep_rule)
@@ -390,7 +372,7 @@ static void close_kept(struct gather *g, int keep_rule)
 {
     for (size_t i = 0; i < SLOTS; i++) {
         if (g->groups[i].lane != 0 && g->groups[i].keep_rule == keep_rule) {
-            close_group(g, &g->groups[i]);
+            gather_group_close(g, &g->groups[i]);
         }
     }
 }
@@ -403,14 +385,8 @@ void gather_write(struct gather *g)
         if (group->unwritten.count == group->count) {
             continue;
         }
-        if (group->lane == 0 && i < GATHER_GROUPS_MAX) {
-            group->lane = group->keep_rule < 0 ? spool_lane_open(g->in->spool)
-                                               : KEPT_LANE;
-            group->first_id = spool_coming_id(g->in->spool);
-        }
-        if (!write_rest(g, group) || group->lane == 0) {
-            end_group(g, group, false);
-        } else if (has_many_pieces(g, group->keep_rule)) {
+        (void)gather_group_write(g, group, &(struct err){}); /* waiters hear */
+        if (group->lane != 0 && has_many_pieces(g, group->keep_rule)) {
             close_kept(g, group->keep_rule);
         }
     }
@@ -448,6 +424,9 @@ uint64_t gather_close(struct gather *g, bool all)
 {
     uint64_t now = clock_mono_ms(), next = UINT64_MAX;
 
+    if (all) {
+        g->flushed_ms = clock_elapsed_ms();
+    }
     for (size_t i = 0; i < SLOTS; i++) {
         struct group *group = &g->groups[i];
         if (group->rule == NULL) {
@@ -460,7 +439,7 @@ uint64_t gather_close(struct gather *g, bool all)
             (group->lane != 0 &&
              spool_coming_id(g->in->spool) - group->first_id >
                  ID_DISTANCE_MAX)) {
-            close_group(g, group);
+            gather_group_close(g, group);
             continue;
         }
         next = group->close_ms - now < next ? group->close_ms - now : next;
@@ -507,12 +486,9 @@ static const char *prefix_of(struct gather *g, const struct gather_reading *r)
     return r->rule->prefix;
 }
 
-/* Returns false if the names of its objects would be too long. */
-static bool open_group(struct gather *g, struct group *group,
-                       const struct gather_reading *r)
+bool gather_group_open(struct gather *g, struct group *group,
+                       const struct gather_reading *r, char *folder)
 {
-    char *folder =
-        mem_printf("%s%s", g->in->rules.gather_below, prefix_of(g, r));
     char *longest = readings_name_make(folder, 0, 0, UINT64_MAX, 0);
     bool fits = intake_judge_key(g->in, longest, strlen(longest), NULL) == 0;
 
@@ -542,7 +518,15 @@ static void bound_memory(struct gather *g)
         largest = group->text.len > largest->text.len ? group : largest;
     }
     if (bytes > GATHER_BYTES_MAX) {
-        close_group(g, largest);
+        gather_group_close(g, largest);
+    }
+}
+
+void gather_bound(struct gather *g, int keep_rule)
+{
+    bound_memory(g);
+    if (has_many_pieces(g, keep_rule)) {
+        close_kept(g, keep_rule);
     }
 }
 
@@ -560,7 +544,7 @@ static struct group *find_group(struct gather *g,
     for (size_t i = 0; i < SLOTS && found == NULL; i++) {
         struct group *group = &g->groups[i];
         if (group->rule == r->rule && group->keep_rule == r->keep_rule &&
-            group->class_id == r->class_id &&
+            group->class_id == r->class_id && !group->is_log &&
             label_equals(&group->label, &label)) {
             found = group;
         } else if (i < GATHER_GROUPS_MAX &&
@@ -577,8 +561,10 @@ static struct group *find_group(struct gather *g,
                         ? &g->groups[GATHER_GROUPS_MAX]
                         : earliest;
         }
-        close_group(g, found);
-        if (open_group(g, found, r)) {
+        gather_group_close(g, found);
+        if (gather_group_open(g, found, r,
+                              mem_printf("%s%s", g->in->rules.gather_below,
+                                         prefix_of(g, r)))) {
             found->label = label;
             return found;
         }
@@ -591,7 +577,10 @@ static struct group *find_group(struct gather *g,
 static void add_line(struct gather *g, struct group *group,
                      const struct buf *line, uint64_t time_ms)
 {
-    struct start here = {group->text.len, group->count, g->mark_count, time_ms};
+    struct start here = {.at = group->text.len,
+                         .count = group->count,
+                         .marks = g->mark_count,
+                         .time_ms = time_ms};
     char time[TEXT_TIME_MAX];
 
     if (group->count == 0) {
@@ -641,7 +630,7 @@ bool gather_take(struct gather *g, const struct gather_reading *r,
         }
         if (group->count >= r->rule->count) {
             count_sparse(g, group);
-            close_group(g, group);
+            gather_group_close(g, group);
         }
     }
     if (++g->since_write >= INTAKE_MARKS_MAX) { /* before the ring loses one */
@@ -659,7 +648,7 @@ void gather_committed(struct gather *g)
         struct group *group = &g->groups[i];
 
         /* The senders of a lost piece repeat its lines under other numbers. */
-        if (group->lane != 0 && group->keep_rule < 0 &&
+        if (group->lane != 0 && group->keep_rule < 0 && !group->is_log &&
             spool_lane_intact(g->in->spool, group->lane)) {
             group->uncommitted = group->unwritten;
         }

@@ -9,7 +9,8 @@
  * large enough, one object with all its lines replaces the pieces. A piece has
  * the same format as that object, so after a crash the pieces are simply
  * delivered. Readings under a keep rule form groups of their own, whose pieces
- * and objects go to the ring.
+ * and objects go to the ring. The lines of each log form a group too
+ * (gather_log.h).
  *
  * For intake*.c alone. Threads: the agent's loop.
  */

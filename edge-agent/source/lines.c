@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/threads/loop.h"
 #include "edge-agent/intake/accounts.h"
+#include "edge-agent/intake/gather_log.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/intake/redact.h"
 #include "edge-agent/intake/redact_line.h"
@@ -157,8 +158,12 @@ static int put_object(struct lines *l, struct err *err)
         .size = l->text.len,
         .duration = {.kind = DURATION_OF_LINES,
                      .ms = intake_arrival_ms(&l->arrival)}};
-    int code =
-        intake_put_whole(l->o.intake, &what, l->text.data, NULL, NULL, err);
+    const struct log_batch batch = {.folder = l->folder,
+                                    .text = l->text.data,
+                                    .count = l->count,
+                                    .earliest_ms = l->earliest_ms,
+                                    .latest_ms = l->latest_ms};
+    int code = gather_log_put(l->o.intake, &what, &batch, err);
 
     free(key);
     return code;
@@ -181,9 +186,13 @@ static int store(struct lines *l, struct err *err)
     code = intake_commit_last(l->o.intake, err);
     l->held.object_id = 0;
     update_account(l);
-    if (code != 0 && l->on_store != NULL) {
+    if (code == 0) {
+        return 0;
+    }
+    if (l->on_store != NULL) {
         l->on_store(l->arg, 0);
     }
+    gather_log_withdraw(l->o.intake, l->folder);
     return code;
 }
 

@@ -3,7 +3,8 @@
  * Lines wait in memory until the oldest has waited long enough, or until there
  * are enough of them by count or size. They are then stored as one object,
  * PLACE NAME/TIME-ID.jsonl, which is durable before the call returns. While the
- * spool refuses the object, the lines stay, and lines_room returns false.
+ * spool refuses the object, the lines stay, and lines_room returns false. A
+ * gather rule joins such objects (edge-agent/intake/gather_log.h).
  *
  * A line that is a JSON object is kept, and gets a member "time" if it has
  * none. Any other becomes {"time":...,"line":"..."}. The rules for redaction

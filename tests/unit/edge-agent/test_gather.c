@@ -17,7 +17,9 @@
 #include "base/log.h"
 #include "base/settings/config.h"
 #include "edge-agent/intake/gather.h"
+#include "edge-agent/intake/gather_log.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/spool/spool_lane.h"
 #include "fleet/edge_policy.h"
 
@@ -481,6 +483,122 @@ static void small_readings_write_less_than_twice_their_size(void **state)
     assert_in_range(written, 1, 200);
 }
 
+/* Puts the next @count readings as a batch of a log. Returns its id, or 0. */
+static uint64_t put_batch(const char *folder, unsigned count)
+{
+    [[gnu::cleanup(buf_free)]] struct buf text = {}, key = {};
+
+    assert_true(t.count + count <= READINGS);
+    for (unsigned i = 0; i < count; i++) {
+        buf_printf(&text, "{\"value\":%u}\n", t.count + i);
+    }
+    buf_printf(&key, "%s%u", folder, t.count);
+    const struct intake_what what = {.key = (char *)key.data,
+                                     .key_len = key.len,
+                                     .size = text.len,
+                                     .has_wrapped_lines = true};
+    const struct log_batch batch = {
+        .folder = folder, .text = text.data, .count = count};
+
+    return gather_log_put(t.in, &what, &batch, nullptr) == 0
+               ? intake_last_id(t.in)
+               : 0;
+}
+
+/* The log goes on after those lines. */
+static void pass_lines(unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        t.readings[t.count++].acknowledged = true;
+    }
+}
+
+static bool commit_batch(const char *folder, unsigned count)
+{
+    int timeout_ms = -1;
+
+    if (intake_commit_last(t.in, nullptr) != 0) {
+        gather_log_withdraw(t.in, folder);
+        return false;
+    }
+    pass_lines(count);
+    intake_tick(t.in, &timeout_ms);
+    intake_commit(t.in);
+    return true;
+}
+
+/* As a followed log does, the test reads a batch again unless a start finds its
+ * id. */
+static void each_log_line_arrives_once_through_cuts(void **state)
+{
+    (void)state;
+    t.rules[0].count = 25;
+    start(false);
+    for (int cycle = 1; cycle <= 80; cycle++) {
+        uint64_t id = 0;
+        unsigned count = 0;
+
+        t.sim->cut_at = t.sim->calls + 4 + (long)(draw(t.sim) % 70);
+        while (!t.sim->cut) {
+            const char *log = draw(t.sim) % 2 ? "bucket/a/x/" : "bucket/a/y/";
+
+            count = 1 + (unsigned)(draw(t.sim) % 9);
+            id = put_batch(log, count);
+            if (id != 0 && commit_batch(log, count)) {
+                id = 0;
+                deliver_after(0);
+            }
+        }
+        die(cycle % 4 != 0);
+        if (id != 0 && intake_was_stored(t.in, id)) {
+            pass_lines(count);
+        }
+    }
+    check_exactly_once();
+    assert_in_range(t.objects, 1, t.count / 6);
+}
+
+static void a_batch_whose_write_fails_is_in_no_whole(void **state)
+{
+    (void)state;
+    start(false);
+    for (int i = 0; i < 4; i++) {
+        assert_int_not_equal(put_batch("bucket/b/x/", 2), 0);
+        t.sim->fail_at = i == 2 ? t.sim->calls : -1;
+        assert_int_equal(commit_batch("bucket/b/x/", 2), i != 2);
+    }
+    check_exactly_once();
+    assert_int_equal(t.count, 6);
+}
+
+static void a_log_keeps_to_the_limits_of_its_rule(void **state)
+{
+    static const struct {
+        const char *folder;
+        unsigned lines, wait_ms, objects;
+    } steps[] = {
+        {"bucket/other/", 1, 0, 1}, /* no rule */
+        {"bucket/b/x/", 5, 0, 1},   {"bucket/b/x/", 5, 0, 1},
+        {"bucket/b/x/", 2, 0, 2}, /* it does not fit beside them */
+        {"bucket/b/x/", 9, 0, 3}, /* it fills the object */
+        {"bucket/b/x/", 1, 0, 3},   {"bucket/b/y/", 1, HOUR_MS - 1, 3},
+        {"bucket/b/y/", 1, 1, 4}, /* The first log has waited enough. */
+    };
+
+    (void)state;
+    start(false);
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        t.now_ms += steps[i].wait_ms;
+        assert_int_not_equal(put_batch(steps[i].folder, steps[i].lines), 0);
+        assert_true(commit_batch(steps[i].folder, steps[i].lines));
+        deliver_after(0);
+        assert_int_equal(t.objects, steps[i].objects);
+    }
+    give_next("bucket/b/y/reading"); /* It never joins a log's object. */
+    check_exactly_once();
+    assert_int_equal(t.objects, 6);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -497,6 +615,9 @@ int main(void)
         TEST(a_delayed_reading_goes_with_the_next_write),
         TEST(a_whole_has_the_marks_of_its_readings),
         TEST(small_readings_write_less_than_twice_their_size),
+        TEST(each_log_line_arrives_once_through_cuts),
+        TEST(a_batch_whose_write_fails_is_in_no_whole),
+        TEST(a_log_keeps_to_the_limits_of_its_rule),
     };
 
     log_set_level(LOG_ERROR);
