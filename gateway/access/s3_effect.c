@@ -355,6 +355,7 @@ static void state(struct buf *v, const struct request *r)
             s3_values_add(v, KEY_MAX_KEYS, request_param(r, "max-keys"));
             __attribute__((fallthrough));
         case S3_OP_Calendar:
+        case S3_OP_ResealReplicas:
         case S3_OP_ListArrivals:
         case S3_OP_GetLivePieces:
             s3_values_add(v, KEY_PREFIX, request_param(r, "prefix"));

@@ -221,6 +221,8 @@
       "s3:ReplicateObject", NULL)                                              \
     X(Reseal, XML, s3_reseal, ON_KEY(POST, "godwit-reseal"),                   \
       "s3:ReplicateObject", NULL)                                              \
+    X(ResealReplicas, XML, s3_reseal_replicas,                                 \
+      ON_BUCKET(POST, "godwit-reseal"), "s3:ListBucketVersions", NULL)         \
     X(DeleteObject, FAST, s3_delete_object, ON_KEY(DELETE, NULL),              \
       "s3:DeleteObject", NULL)                                                 \
     X(GetObjectTagging, FAST, s3_get_object_tagging, ON_KEY(GET, "tagging"),   \

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/s3/blank_header.h"
 #include "base/text.h"
+#include "crypto/requests/sigv4.h"
 #include "fleet/keep_orders.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_grants.h"
@@ -15,6 +16,7 @@
 #include "meta/command/command.h"
 #include "policy/metadata.h"
 #include "policy/object_facts.h"
+#include "store/documents/reseal_stamp.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/objects/tiering/storage_class.h"
@@ -184,6 +186,34 @@ static bool is_of_device(const struct request *r, const char *name)
             text_ieq(name, META_PREFIX "godwit-device-time"));
 }
 
+/* A replica keeps what a reseal has said of its source's bytes. Later reseals
+ * are stamped after it, so its stamp must not be in the future. */
+static bool keep_reseal(struct request *r, struct buf *out)
+{
+    const char *text = request_header(r, RESEAL_STAMP_HEADER);
+    const char *mark = request_header(r, RESEAL_MARK_HEADER);
+    const uint64_t stamp_ms = reseal_stamp_parse(text).time_ms;
+
+    if (text == nullptr) {
+        return true;
+    }
+    if (stamp_ms == 0 || stamp_ms > r->time_ms + SIGV4_SKEW_MAX_MS) {
+        return reply_refuse(r, S3_InvalidArgument,
+                            RESEAL_STAMP_HEADER
+                            ": must be a time in milliseconds, at most 15 "
+                            "minutes ahead of the receiving store's clock");
+    }
+    if (mark != nullptr && strlen(mark) > RESEAL_MARK_MAX) {
+        return reply_refuse(r, S3_InvalidArgument,
+                            RESEAL_MARK_HEADER ": is too long");
+    }
+    s3_attrs_add(out, RESEAL_STAMP_ATTR, text);
+    if (mark != nullptr) {
+        s3_attrs_add(out, RESEAL_MARK_HEADER, mark);
+    }
+    return true;
+}
+
 bool kept_headers_from(struct request *r, struct buf *out)
 {
     size_t start = out->len;
@@ -222,7 +252,7 @@ bool kept_headers_from(struct request *r, struct buf *out)
         out->len - start > META_ATTRS_MAX - CHECKSUM_ROOM) {
         return reply_refuse(r, S3_MetadataTooLarge, NULL);
     }
-    return true;
+    return !s3_is_replica(r) || keep_reseal(r, out);
 }
 
 /* ---- from an archive ---- */

@@ -242,7 +242,7 @@ struct command_more {
     bool monotonic;
     /* A replica without a retention gets the bucket's default. */
     bool default_lock;
-    /* EXPIRE: the bucket's link also deletes the replicas. */
+    /* The bucket's link passes an EXPIRE or a reseal on to the replicas. */
     bool with_replicas;
     /* A migrated version comes with the rules of its old store, and stands
      * under them as it did there (meta/tables/moves/command_move.h). */

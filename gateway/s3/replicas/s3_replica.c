@@ -14,10 +14,12 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
+#include "gateway/s3/sealed/s3_reseal.h"
 #include "meta/tables/erasures/meta_ledger.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/replication/meta_reseal.h"
 #include "policy/store_policy.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
@@ -342,6 +344,19 @@ static void ask(struct request *r, struct command_more *more)
     meta_object_free(&o);
 }
 
+static void offer_reseal(struct request *r, struct command_more *more)
+{
+    struct meta_object o = {};
+    struct err err = {};
+    int rc = meta_replica_get(r->store->meta, r->bucket, r->key, &more->replica,
+                              &o, &err);
+
+    if (rc == ERR_NO_VERSION || request_ok(r, rc, &err)) {
+        s3_reseal_offered(r, rc == 0 ? &o : nullptr);
+    }
+    meta_object_free(&o);
+}
+
 static void delete_one(struct request *r, struct command_more *more)
 {
     if (more->replica.how != REPLICA_MARKER ||
@@ -567,6 +582,7 @@ static const struct change {
     {"tags", "s3:ReplicateTags", 0, set_tags},
     {"hold", NULL, 0, set_hold},
     {"retention", NULL, 0, set_retention},
+    {"reseal", NULL, 0, offer_reseal},
 };
 
 void s3_replica(struct request *r)
@@ -598,5 +614,5 @@ void s3_replica(struct request *r)
     reply_error(r, S3_InvalidArgument,
                 REPLICA_SUBRESOURCE
                 ": must be ask, fate, expect, check, marker, remove, erase, "
-                "tags, hold or retention");
+                "tags, hold, retention or reseal");
 }

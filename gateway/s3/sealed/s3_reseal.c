@@ -14,8 +14,10 @@
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/objects/command_reseal.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
 #include "policy/store_policy.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/version_id.h"
 #include "store/erase/erase_coverage.h"
@@ -34,6 +36,7 @@ struct reseal {
     uint64_t version;
     struct meta_object old;
     bool bypass;
+    bool needs_bypass;
 };
 
 bool s3_reseal_asked(const struct request *r)
@@ -49,7 +52,7 @@ static bool read_header(struct request *r, uint64_t *version, const char **etag)
     const char *space = text != NULL ? strchr(text, ' ') : NULL;
     char *id = space != NULL ? mem_strndup(text, (size_t)(space - text)) : NULL;
     bool good = id != NULL && version_id_parse(id, version, &why) &&
-                !s3_is_replica(r) && r->op != S3_OP_PostObject;
+                r->op != S3_OP_PostObject;
 
     s3_values_add(s3_effect_of(r), KEY_VERSION, id);
     free(id);
@@ -58,19 +61,42 @@ static bool read_header(struct request *r, uint64_t *version, const char **etag)
             r, S3_InvalidArgument,
             RESEAL_HEADER
             ": must be a version id, a space and an ETag, and cannot "
-            "be used with a replica or a form");
+            "be used with a form");
     }
     *etag = space + 1;
     return true;
 }
 
+/* The old bytes are lost at every store that the reseal reaches, even over a
+ * link that replicates no deletions. So it needs the rights of an erasure that
+ * a link brings. */
 static bool judge_rights(struct request *r, bool *bypass)
 {
     return s3_target_wait(r) &&
            s3_require(r, "s3:PutObject", r->bucket, r->key) &&
            s3_require(r, "s3:DeleteObjectVersion", r->bucket, r->key) &&
            s3_require(r, "s3:ReplicateObject", r->bucket, r->key) &&
+           ((r->target->links == nullptr && !s3_is_replica(r)) ||
+            s3_require(r, "s3:ReplicateDelete", r->bucket, r->key)) &&
            s3_bypass(r, bypass);
+}
+
+/* Returns why the bucket's link rules the reseal out, or nullptr. */
+static const char *why_link_refuses(const struct request *r)
+{
+    if (r->target->links == nullptr) {
+        return nullptr;
+    }
+    if (meta_format(r->store->meta) < LINK_FLAGS_FORMAT) {
+        return "the bucket is linked, and its link carries reseals only when "
+               "all servers run release 0.9.0 or later";
+    }
+    if (!s3_is_replica(r) &&
+        request_header(r, RESEAL_LINKED_HEADER) == nullptr) {
+        return "the bucket is linked, so its reseal needs a godwit command of "
+               "release 0.9.0 or later, which also checks the replicas";
+    }
+    return nullptr;
 }
 
 static bool judge_bucket(struct request *r)
@@ -79,12 +105,9 @@ static bool judge_bucket(struct request *r)
     struct err err = {{0}};
     int rc = meta_record_get(r->store->meta, r->bucket, META_RECORD_MOVE, &move,
                              &err);
-    const char *why =
-        r->target->links != NULL
-            ? "the bucket is linked, and a link cannot carry a reseal to its "
-              "replicas: remove the link first"
-        : move.len > 0 ? "the bucket is being moved in: end the move first"
-                       : NULL;
+    const char *why = move.len > 0
+                          ? "the bucket is being moved in: end the move first"
+                          : why_link_refuses(r);
 
     buf_free(&move);
     return request_ok(r, rc, &err) &&
@@ -107,20 +130,21 @@ static bool read_version(struct request *r, const char *etag, struct reseal *x)
 
 /* The catalogue has the last word. This tells the reason, and tells it before
  * any byte is sent. */
-static bool judge_locks(struct request *r, const struct reseal *x)
+static bool judge_locks(struct request *r, struct reseal *x)
 {
     const struct version_lock lock = x->old.whole_lock;
     char date[TEXT_TIME_MAX];
     struct meta_stats stats;
 
     meta_stats(r->store->meta, &stats);
+    x->needs_bypass = lock.governance_ms > stats.clock_ms;
     if (lock.hold) {
         reply_error(r, S3_AccessDenied, "the version is under a legal hold");
     } else if (lock.compliance_ms > stats.clock_ms) {
         reply_error(r, S3_AccessDenied,
                     "the version is retained in compliance mode until %s",
                     text_iso8601(lock.compliance_ms, date));
-    } else if (lock.governance_ms > stats.clock_ms && !x->bypass) {
+    } else if (x->needs_bypass && !x->bypass) {
         reply_error(r, S3_AccessDenied,
                     "the version is retained in governance mode until %s",
                     text_iso8601(lock.governance_ms, date));
@@ -131,14 +155,20 @@ static bool judge_locks(struct request *r, const struct reseal *x)
     return false;
 }
 
+static bool validate_version(struct request *r, const char *etag,
+                             struct reseal *x)
+{
+    return judge_rights(r, &x->bypass) && judge_bucket(r) &&
+           read_version(r, etag, x) && judge_locks(r, x);
+}
+
 /* The caller frees @x->old, also after a failure. */
 static bool judge(struct request *r, struct reseal *x)
 {
     const char *etag;
 
     *x = (struct reseal){.version = 0};
-    return read_header(r, &x->version, &etag) && judge_rights(r, &x->bypass) &&
-           judge_bucket(r) && read_version(r, etag, x) && judge_locks(r, x);
+    return read_header(r, &x->version, &etag) && validate_version(r, etag, x);
 }
 
 /* ---- attrs ---- */
@@ -153,6 +183,7 @@ static bool is_of_bytes(const char *name)
            strcmp(name, OBJECT_ENVELOPE) == 0 ||
            strcmp(name, ORIGINS_ATTR) == 0 ||
            strcmp(name, RESEAL_MARK_HEADER) == 0 ||
+           strcmp(name, RESEAL_STAMP_ATTR) == 0 ||
            strcmp(name, CLASS_PLACED_ATTR) == 0 ||
            strcmp(name, CLASS_RESTORE_ATTR) == 0;
 }
@@ -180,10 +211,13 @@ static void begin_attrs(const struct meta_object *old, struct buf *out)
 }
 
 /* Returns why the new bytes, which a put would store with @fresh, cannot
- * replace those of @old; or NULL. */
-static const char *misfit(const struct meta_object *old,
-                          const struct command_bytes *fresh, const char *mark)
+ * replace those of @old; or NULL. A link chooses the encryption as it does for
+ * a new replica. */
+static const char *misfit(const struct request *r,
+                          const struct meta_object *old,
+                          const struct command_bytes *fresh)
 {
+    const char *mark = request_header(r, RESEAL_MARK_HEADER);
     struct object_facts facts;
     struct sse_how had, has;
 
@@ -193,7 +227,7 @@ static const char *misfit(const struct meta_object *old,
     if (!facts.envelope) {
         return "the new bytes of a reseal must be sealed";
     }
-    if (had.kind != SSE_NONE &&
+    if (had.kind != SSE_NONE && !s3_is_replica(r) &&
         (has.kind != had.kind || strcmp(has.name, had.name) != 0)) {
         return "a reseal must keep the version's server-side encryption";
     }
@@ -202,24 +236,60 @@ static const char *misfit(const struct meta_object *old,
                                                           : NULL;
 }
 
+/* A link's request has brought both already (kept_headers.h). */
+static void add_mark_and_stamp(const struct request *r, const struct reseal *x,
+                               struct buf *out)
+{
+    const char *mark = request_header(r, RESEAL_MARK_HEADER);
+    const struct reseal_stamp stamp =
+        reseal_stamp_next(reseal_stamp_of(x->old.attrs, x->old.attrs_len),
+                          r->date_ms, x->needs_bypass);
+    char text[RESEAL_STAMP_TEXT];
+
+    if (s3_is_replica(r)) {
+        return;
+    }
+    if (mark != NULL) {
+        s3_attrs_add(out, RESEAL_MARK_HEADER, mark);
+    }
+    s3_attrs_add(out, RESEAL_STAMP_ATTR, reseal_stamp_text(stamp, text));
+}
+
+static bool replaces(struct reseal_stamp stamp, const char *etag,
+                     const struct meta_object *old)
+{
+    return reseal_stamp_wins(
+        stamp, etag, reseal_stamp_of(old->attrs, old->attrs_len), old->etag);
+}
+
+static const char *offered_etag(const struct request *r)
+{
+    const char *etag = request_header(r, REPLICA_ETAG_HEADER);
+
+    return etag != nullptr ? etag : "";
+}
+
 /* Judges the request, and writes the version's new attrs to @out. */
 static bool prepare(struct request *r, const struct command_bytes *fresh,
                     struct reseal *x, struct buf *out)
 {
-    const char *mark = request_header(r, RESEAL_MARK_HEADER), *why;
-
     if (!judge(r, x)) {
         return false;
     }
-    why = misfit(&x->old, fresh, mark);
+    const char *why = misfit(r, &x->old, fresh);
+
     if (why != NULL) {
         return reply_refuse(r, S3_InvalidRequest, "%s", why);
     }
+    if (s3_is_replica(r) && !replaces(reseal_stamp_of(fresh->p, fresh->len),
+                                      offered_etag(r), &x->old)) {
+        return reply_refuse(r, S3_PreconditionFailed,
+                            RESEAL_STAMP_HEADER
+                            ": must be later than the version's last reseal");
+    }
     begin_attrs(&x->old, out);
     s3_attrs_each(fresh->p, fresh->len, copy_of_bytes, out);
-    if (mark != NULL) {
-        s3_attrs_add(out, RESEAL_MARK_HEADER, mark);
-    }
+    add_mark_and_stamp(r, x, out);
     erase_origins_inherit(&x->old, true, out);
     return true;
 }
@@ -234,10 +304,15 @@ static struct command_resealed as_read(const struct reseal *x)
 
 static void add_options(struct request *r, const struct reseal *x)
 {
-    if (x->bypass) {
-        command_add_more(&r->command, 0,
-                         &(struct command_more){.bypass = true});
+    struct command_more more = {.bypass = x->bypass,
+                                .with_replicas = r->target->links != nullptr};
+
+    if (s3_is_replica(r)) {
+        more.lock_setter = request_header(r, REPLICA_LINK_HEADER) != nullptr
+                               ? LOCK_BY_SHARED_CLIENT
+                               : LOCK_BY_STORE;
     }
+    command_add_more(&r->command, 0, &more);
     request_say_who(r);
 }
 
@@ -321,8 +396,12 @@ bool s3_reseal_upload_begin(struct request *r, struct buf *attrs)
     }
     good = judge(r, &x) && judge_erasures(r, &x);
     if (good) {
-        buf_clear(attrs);
+        struct buf fresh = *attrs;
+
+        *attrs = (struct buf){};
         begin_attrs(&x.old, attrs);
+        s3_attrs_each(fresh.data, fresh.len, copy_of_bytes, attrs);
+        buf_free(&fresh);
         s3_attrs_add(attrs, UPLOAD_ATTR, request_header(r, RESEAL_HEADER));
     }
     meta_object_free(&x.old);
@@ -347,14 +426,15 @@ bool s3_reseal_upload_fits(struct request *r, const struct meta_upload *u)
 
 /* ---- the question ---- */
 
-static bool judge_recipients(struct request *r, const struct meta_object *old)
+static bool judge_recipients(struct request *r, const struct meta_object *old,
+                             const char *to)
 {
     struct object_facts facts;
     char *wants;
 
     object_facts_read(old->attrs, old->attrs_len, &facts);
     facts.envelope = true;
-    facts.recipients = request_param_text(r, RESEAL_SUBRESOURCE);
+    facts.recipients = to;
     facts.recipients_len = strlen(facts.recipients);
     if (store_policy_unsealed(r->target->demands, r->key, strlen(r->key),
                               &facts) == NULL) {
@@ -370,8 +450,48 @@ void s3_reseal(struct request *r)
 {
     struct reseal x;
 
-    if (judge(r, &x) && judge_recipients(r, &x.old)) {
+    if (judge(r, &x) &&
+        judge_recipients(r, &x.old,
+                         request_param_text(r, RESEAL_SUBRESOURCE))) {
         buf_str(reply_typed(r, 200, "text/plain"), RESEAL_YES);
+    }
+    meta_object_free(&x.old);
+}
+
+/* Returns why the offered bytes are not wanted, or nullptr. */
+static const char *why_needless(const struct request *r,
+                                const struct meta_object *o)
+{
+    const char *etag = offered_etag(r);
+
+    if (o == nullptr || o->is_marker || o->is_erased) {
+        return RESEAL_ABSENT;
+    }
+    if (strcmp(etag, o->etag) == 0) {
+        return RESEAL_SAME;
+    }
+    return replaces(reseal_stamp_parse(request_header(r, RESEAL_STAMP_HEADER)),
+                    etag, o)
+               ? nullptr
+               : RESEAL_LATER;
+}
+
+void s3_reseal_offered(struct request *r, const struct meta_object *o)
+{
+    const char *why = why_needless(r, o);
+    char id[VERSION_ID_TEXT];
+
+    if (why != nullptr) {
+        buf_str(reply_typed(r, 200, "text/plain"), why);
+        return;
+    }
+    struct reseal x = {.version =
+                           o->version != 0 ? o->version : META_VERSION_NULL};
+
+    if (validate_version(r, o->etag, &x) &&
+        judge_recipients(r, &x.old, request_param_text(r, "to"))) {
+        buf_printf(reply_typed(r, 200, "text/plain"), RESEAL_WANTED "%s %s",
+                   version_id_shown(x.version, o->id, id), o->etag);
     }
     meta_object_free(&x.old);
 }

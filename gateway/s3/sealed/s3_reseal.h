@@ -3,32 +3,28 @@
  *
  * The server cannot open either the old or the new bytes. So it cannot tell
  * whether they hold the same text, and treats the change like a deletion and a
- * backdated write: it needs both rights, and locks forbid it.
+ * backdated write: it needs both rights, and locks forbid it. A link's reseal
+ * of a replica is the same request, with the headers of a replica.
  *
  * Threads: a worker's, except for s3_reseal_asked.
  */
 #ifndef GODWIT_GATEWAY_S3_RESEAL_H
 #define GODWIT_GATEWAY_S3_RESEAL_H
 
-#include <stdbool.h>
+#include "store/documents/reseal_stamp.h"
 
 struct buf;
 struct command_object_put;
 struct command_upload_complete;
+struct meta_object;
 struct meta_upload;
 struct request;
 
-/* "VERSION ETAG": the version whose bytes are to be replaced. */
-#define RESEAL_HEADER "x-amz-godwit-reseal"
-/* A text that the client keeps with the new bytes, and gets back by GET. */
-#define RESEAL_MARK_HEADER "x-amz-godwit-reseal-mark"
-#define RESEAL_MARK_MAX 64
-/* POST with this parameter asks whether a reseal would be accepted. Its value
- * is the attr OBJECT_ENVELOPE that the new bytes would have. */
-#define RESEAL_SUBRESOURCE "godwit-reseal"
-#define RESEAL_YES "resealable\n"
-
 bool s3_reseal_asked(const struct request *r);
+
+/* Answers a link that offers other bytes for the version @o, which is nullptr
+ * if it is not here. */
+void s3_reseal_offered(struct request *r, const struct meta_object *o);
 
 /* These return false if an error reply was sent. */
 

@@ -3,6 +3,8 @@
 #include "meta/apply/apply_step.h"
 #include "meta/tables/history/apply_backup.h"
 #include "meta/tables/objects/version_order.h"
+#include "meta/tables/replication/apply_lock_setter.h"
+#include "meta/tables/replication/meta_reseal.h"
 
 struct target {
     uint64_t bucket;
@@ -30,9 +32,11 @@ static int judge_erasures(struct step *s, const struct version_row *v)
 static int find_target(struct step *s, const struct command_resealed *old,
                        const struct command_bytes *attrs, struct target *t)
 {
+    bool bypass = false;
     int rc = step_bucket(s, &s->c->bucket, &t->bucket);
 
-    if (rc == 0 && s->status == 0 && (s->bucket_flags & BUCKET_LINKED) != 0) {
+    if (rc == 0 && s->status == 0 && (s->bucket_flags & BUCKET_LINKED) != 0 &&
+        !s->c->more.with_replicas) {
         s->status = ERR_BUCKET_STATE;
     }
     if (rc == 0 && s->status == 0) {
@@ -43,7 +47,8 @@ static int find_target(struct step *s, const struct command_resealed *old,
         rc = judge_erasures(s, &t->row);
     }
     if (rc == 0 && s->status == 0) {
-        version_judge_retained(s, &t->row, s->c->more.bypass);
+        rc = lock_setter_may_bypass(s, t->bucket, &t->row, &bypass);
+        version_judge_retained(s, &t->row, bypass);
     }
     return rc == 0 && s->status == 0 ? policy_judge_attrs(s, attrs, t->bucket)
                                      : rc;
@@ -75,6 +80,9 @@ static int replace(struct step *s, const struct target *t, uint64_t body,
     }
     if (rc == 0) {
         rc = backup_spoil(s, META_SPOILED_RESEAL);
+    }
+    if (rc == 0) {
+        rc = link_note_changed(s, t->bucket, key, v, META_OWED_RESEALED);
     }
     s->body = body;
     if ((s->bucket_flags & (BUCKET_VERSIONED | BUCKET_SUSPENDED)) != 0) {

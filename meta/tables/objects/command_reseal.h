@@ -7,10 +7,11 @@
  *
  * Both commands fail with:
  * - ERR_NO_BUCKET if there is no such bucket;
- * - ERR_BUCKET_STATE if the bucket is linked, because a link never sends a
- *   version twice;
+ * - ERR_BUCKET_STATE if the bucket is linked, unless the option @with_replicas
+ *   queues the new bytes for the link;
  * - ERR_PRECONDITION if the version is gone, or is not what the proposer read;
- * - ERR_RETAINED if a hold or a retention keeps it (see the option @bypass);
+ * - ERR_RETAINED if a hold or a retention keeps it (see the options @bypass
+ *   and @lock_setter);
  * - ERR_BUSY if an open erasure could miss it afterwards;
  * - ERR_POLICY or ERR_QUOTA as a put does.
  *

@@ -21,6 +21,7 @@
 #include "meta/tables/buckets/command_record.h"
 #include "meta/tables/replication/apply_lock_setter.h"
 #include "meta/tables/replication/apply_rule_lock.h"
+#include "meta/tables/replication/meta_reseal.h"
 
 #define BEHIND ((uint64_t)INT64_MAX)
 
@@ -253,9 +254,10 @@ int link_note_changed(struct step *s, uint64_t bucket,
 {
     bool unsent = (v->flags & VERSION_IS_UNSENT) != 0;
 
-    return link_note(s, bucket, key, version_number_of(v),
-                     unsent ? what_of_found(v) : what,
-                     unsent ? v->size_bytes : 0);
+    return link_note(
+        s, bucket, key, version_number_of(v),
+        unsent ? what_of_found(v) | (what & META_OWED_RESEALED) : what,
+        unsent ? v->size_bytes : 0);
 }
 
 /* Returns what may keep the replica of the removed version @v, although it did

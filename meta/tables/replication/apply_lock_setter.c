@@ -275,7 +275,7 @@ int lock_setter_may_bypass(struct step *s, uint64_t bucket,
     struct parts p;
     int rc = read_parts(s, bucket, v, &p);
 
-    CHECK(s->c->type == COMMAND_OBJECT_DELETE);
+    CHECK(!is_hold(s));
     *may = s->c->more.bypass;
     if (s->c->more.lock_setter == LOCK_BY_RULE) {
         *may =

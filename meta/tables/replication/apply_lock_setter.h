@@ -30,8 +30,8 @@ struct version_row;
  * sets *@changed, the caller writes @v. */
 int lock_setter_apply(struct step *s, uint64_t bucket, struct version_row *v,
                       bool *changed);
-/* Sets *@may if the command, by which another store removes @v, bypasses the
- * governance mode of @v. */
+/* Sets *@may if the command, by which another store removes @v or anybody
+ * reseals it, bypasses the governance mode of @v. */
 int lock_setter_may_bypass(struct step *s, uint64_t bucket,
                            const struct version_row *v, bool *may);
 /* The default retention that a new replica gets here counts as a client's part.

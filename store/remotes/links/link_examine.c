@@ -13,6 +13,7 @@
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/replication/command_mend.h"
 #include "meta/tables/replication/meta_link.h"
+#include "store/documents/reseal_stamp.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
 #include "store/jobs/job.h"
@@ -229,6 +230,17 @@ static unsigned to_mend(const struct examination *x,
     return aspects;
 }
 
+/* A plain store takes a second replica of one version. A Godwit takes the bytes
+ * of a reseal, and the other side of a two-way link may be about to send some.
+ */
+static bool may_mend_bytes(const struct examination *x,
+                           const struct meta_object *o)
+{
+    return x->plain || (x->c->remote.kind == REMOTE_GODWIT &&
+                        (x->c->transfer.rules->options.both ||
+                         reseal_stamp_of(o->attrs, o->attrs_len).time_ms != 0));
+}
+
 /* A Godwit keeps the later of two changes. Another store takes what it gets. */
 static int judge_present(struct examination *x, size_t i,
                          const struct meta_object *o, struct err *err)
@@ -241,8 +253,7 @@ static int judge_present(struct examination *x, size_t i,
     unsigned differs;
 
     if (content == ERR_MISMATCH) {
-        /* Only a plain store takes a second replica of one version. */
-        conclude(f, x->plain ? LINK_SENT : LINK_DIFFERENT,
+        conclude(f, may_mend_bytes(x, o) ? LINK_SENT : LINK_DIFFERENT,
                  "its replica has another size or ETag");
         f->what = META_OWED_NEW;
         return 0;

@@ -21,7 +21,7 @@ struct s3_versions;
 
 /* ---- link_object.c ---- */
 
-#define LINK_NAMING_MAX 6
+#define LINK_NAMING_MAX 9
 
 /* What tells the remote which version a request is about. */
 struct link_naming {
@@ -128,6 +128,12 @@ int link_minio_knows(const struct link_transfer *t, const struct meta_object *o,
 int link_site_ask(const struct link_transfer *t, const struct meta_object *o,
                   const char *const *pairs, const struct buf *body,
                   struct buf *answer, struct err *err);
+
+/* Asks a Godwit whether it would take the bytes of the resealed version @o, and
+ * appends its answer (store/documents/reseal_stamp.h). */
+[[nodiscard]] int link_site_offer(const struct link_transfer *t,
+                                  const struct meta_object *o,
+                                  struct buf *answer, struct err *err);
 
 /* Appends the remote's versions of the owed key to @all (link_ask.c). Returns
  * ERR_LIMIT if they are too many. */

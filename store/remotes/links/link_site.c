@@ -1,16 +1,23 @@
 /* Sends changes to another Godwit, which keeps the names and times of versions
  * and ignores what it already has (docs/internals/WIRE.md). */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/decimal.h"
 #include "base/err.h"
+#include "base/log.h"
+#include "base/text.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/replication/meta_reseal.h"
+#include "policy/object_facts.h"
 #include "store/documents/replica_name.h"
+#include "store/documents/reseal_stamp.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
@@ -29,12 +36,15 @@ struct named {
     char id[VERSION_ID_TEXT];
     char checksum[META_CHECK_MAX];
     char age[DECIMAL_MAX];
+    struct reseal_stamp stamp;
+    char stamp_text[RESEAL_STAMP_TEXT];
     struct link_naming naming;
     bool is_stored; /* the site has just taken its upload */
 };
 
 static void add_header(struct named *n, const char *name, const char *value)
 {
+    CHECK(n->naming.count < LINK_NAMING_MAX);
     n->naming.headers[n->naming.count++] = (struct http_header){name, value};
 }
 
@@ -82,9 +92,16 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
         .count = 2,
         .replica = true,
         .takes_sealed = true};
+    n->stamp = (struct reseal_stamp){};
+    n->is_stored = false;
     if (o != NULL && !o->is_marker) {
         add_header(n, REPLICA_ETAG_HEADER, o->etag);
         add_checksum(n, o);
+        n->stamp = reseal_stamp_of(o->attrs, o->attrs_len);
+    }
+    if (n->stamp.time_ms != 0) {
+        add_header(n, RESEAL_STAMP_HEADER,
+                   reseal_stamp_text(n->stamp, n->stamp_text));
     }
     if (o != NULL) {
         add_age(n, o);
@@ -310,6 +327,150 @@ static int send_changes(const struct named *n, bool weakened, struct err *err)
     return rc == ERR_NO_VERSION ? 0 : rc;
 }
 
+/* ---- the new bytes of a resealed version ---- */
+
+struct offer {
+    struct named named;
+    const struct meta_object *object;
+};
+
+/* The offer borrows the texts of @n. */
+static struct offer offer_of(const struct named *n, const struct meta_object *o)
+{
+    struct offer offer = {*n, o};
+
+    if (n->stamp.bypassed) {
+        add_header(&offer.named, "x-amz-bypass-governance-retention", "true");
+    }
+    return offer;
+}
+
+static bool is_answer(const struct buf *answer, const char *start)
+{
+    return answer->len > 0 && text_starts((const char *)answer->data, start);
+}
+
+/* Replaces @answer. It goes into a header, so it must be a plain line. */
+static int ask_about(const struct offer *offer, struct buf *answer,
+                     struct err *err)
+{
+    const struct meta_object *o = offer->object;
+    char *to = s3_attrs_get(o->attrs, o->attrs_len, OBJECT_ENVELOPE);
+    const char *pairs[] = {REPLICA_SUBRESOURCE, "reseal", "to",
+                           to != nullptr ? to : "", nullptr};
+
+    buf_clear(answer);
+    int rc = request(&offer->named, pairs, nullptr, 0, answer, err);
+
+    free(to);
+    if (rc != 0) {
+        return rc;
+    }
+    bool is_valid =
+        is_answer(answer, RESEAL_SAME) || is_answer(answer, RESEAL_ABSENT) ||
+        is_answer(answer, RESEAL_LATER) ||
+        (is_answer(answer, RESEAL_WANTED) &&
+         strcspn((const char *)answer->data, "\r\n") == answer->len);
+
+    return is_valid
+               ? 0
+               : err_set(err, ERR_CORRUPT,
+                         "the remote does not answer like a Godwit server");
+}
+
+int link_site_offer(const struct link_transfer *t, const struct meta_object *o,
+                    struct buf *answer, struct err *err)
+{
+    struct named n;
+    int rc = read_name(t, o, &n, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    const struct offer offer = offer_of(&n, o);
+
+    return ask_about(&offer, answer, err);
+}
+
+static int offer_to_another_site(const void *given, struct s3_client *client,
+                                 bool *has_them)
+{
+    [[gnu::cleanup(buf_free)]] struct buf answer = {};
+    struct offer offer = *(const struct offer *)given;
+
+    offer.named.client = client;
+    int rc = ask_about(&offer, &answer, &(struct err){});
+
+    *has_them = rc == 0 && is_answer(&answer, RESEAL_SAME);
+    return rc;
+}
+
+/* @answer says that the site wants the bytes. */
+static int upload_offered(const struct offer *offer, struct buf *answer,
+                          struct err *err)
+{
+    const struct link_transfer *t = offer->named.transfer;
+    struct named n = offer->named;
+    struct link_claim claim;
+
+    if (t->claims != nullptr &&
+        !link_ring_begin(t, offer_to_another_site, offer, &claim)) {
+        return LINK_LATER;
+    }
+    add_header(&n, RESEAL_HEADER,
+               (const char *)answer->data + strlen(RESEAL_WANTED));
+    int rc = link_send_object(t, offer->object, &n.naming, err);
+
+    if (t->claims != nullptr) {
+        link_ring_end(&claim);
+    }
+    /* Another site may have been faster, or the version has gone. */
+    if (rc == ERR_PRECONDITION &&
+        ask_about(offer, answer, &(struct err){}) == 0 &&
+        !is_answer(answer, RESEAL_WANTED)) {
+        return 0;
+    }
+    return rc;
+}
+
+/* A lock may keep a replica's bytes for years, and the key's later versions
+ * must not wait behind it. So a reseal that the site refuses leaves the
+ * backlog, and each check offers it again. @why is the refusal. */
+static int skip_refused(const struct named *n, const struct err *why,
+                        struct err *err)
+{
+    const struct link_transfer *t = n->transfer;
+    int rc = tell(n, "ask", nullptr, err); /* It may refuse the key itself. */
+
+    if (rc != 0) {
+        return rc;
+    }
+    log_errf(LOG_WARN, "a replica keeps its bytes from before a reseal",
+             "%s/%s: %s", t->bucket, t->owed->key, why->text);
+    return LINK_SKIPPED;
+}
+
+static int send_reseal(const struct named *n, const struct meta_object *o,
+                       struct err *err)
+{
+    [[gnu::cleanup(buf_free)]] struct buf answer = {};
+    const struct offer offer = offer_of(n, o);
+    struct err why = {};
+    int rc = ask_about(&offer, &answer, &why);
+    bool is_unknown = rc == ERR_BAD_INPUT; /* to release 0.8.0 */
+
+    if (is_unknown && (n->transfer->owed->what & META_OWED_RESEALED) == 0) {
+        return 0; /* Only a check can tell whether it has other bytes. */
+    }
+    if (rc == 0 && is_answer(&answer, RESEAL_WANTED)) {
+        rc = upload_offered(&offer, &answer, &why);
+    }
+    if (is_unknown || rc == ERR_DENIED || rc == ERR_EXISTS) {
+        return skip_refused(n, &why, err);
+    }
+    return rc > 0 ? err_set(err, rc, "%s", why.text) : rc;
+}
+
 /* ---- one change ---- */
 
 /* A site also answers with success about a version that it has removed, erased
@@ -346,7 +507,11 @@ int link_site_send(const struct link_transfer *t, uint64_t site,
     if (rc != 0 || o->is_marker) {
         return rc;
     }
-    rc = send_changes(&n, o->is_weakened, err);
+    rc = send_changes(&n, o->is_weakened, err); /* They may end a lock. */
+    if (rc == 0 && !n.is_stored && n.stamp.time_ms != 0 &&
+        (t->owed->what & (META_OWED_NEW | META_OWED_RESEALED)) != 0) {
+        rc = send_reseal(&n, o, err);
+    }
     /* A replica has no status, and in a group it may come by another site. */
     if (rc != 0 || n.is_stored || o->is_replica || t->rules->options.group) {
         return rc;

@@ -9,6 +9,7 @@
 #include "meta/propose_lock.h"
 #include "meta/tables/objects/meta_lock.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/replication/meta_reseal.h"
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/command_user.h"
 #include "store/documents/replica_name.h"
@@ -309,6 +310,11 @@ static int send_version(const struct link_transfer *t,
          : site == LINK_SITE_PLAIN ? link_plain_send(t, o, err)
          : site == LINK_SITE_MINIO ? link_minio_send(t, o, err)
                                    : link_site_send(t, site, o, err);
+    /* Only a Godwit can give a replica other bytes. */
+    if (rc == 0 && (t->owed->what & META_OWED_RESEALED) != 0 &&
+        (site == LINK_SITE_PLAIN || site == LINK_SITE_MINIO)) {
+        return LINK_SKIPPED;
+    }
     return of_one_key(rc);
 }
 

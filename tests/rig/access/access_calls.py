@@ -115,6 +115,7 @@ PLAIN = {
     "GetBucketWebsite": ("GET", "website", "GetBucketWebsite"),
     "ListMultipartUploads": ("GET", "uploads", "ListBucketMultipartUploads"),
     "Calendar": ("GET", "calendar", "ListBucketVersions"),
+    "ResealReplicas": ("POST", {"godwit-reseal": "backlog"}, "ListBucketVersions"),
     "FindObjects": ("GET", {"query": "size > 0"}, "ListBucket"),
     "ListArrivals": ("GET", {"arrivals": "all"}, "ListBucket"),
     "GetLivePieces": ("GET", "live", "ListBucket"),

@@ -101,7 +101,7 @@ LISTING = {"prefix": "a/", "delimiter": "/", "max-keys": "7"}
 SETTINGS = {
     **{name: row for name, row in PLAIN.items() if name not in (
         "PutBucketInventoryConfiguration", "FindObjects", "Calendar", "ListMultipartUploads",
-        "ListArrivals", "GetLivePieces")},
+        "ListArrivals", "GetLivePieces", "ResealReplicas")},
     **{verb + name: (method, sub, verb + name, "<Malformed/>" * (verb == "Put"))
        for name, sub in [("BucketPolicy", "policy"), ("BucketWebsite", "website")]
        for verb, method in [("Put", "PUT"), ("Delete", "DELETE")]},

@@ -147,6 +147,7 @@ static const struct {
     {{"POST", 1, 1, 0, {"restore"}}, S3_OP_RestoreObject},
     {{"POST", 1, 1, 0, {"godwit-replica"}}, S3_OP_Replica},
     {{"POST", 1, 1, 0, {"godwit-reseal"}}, S3_OP_Reseal},
+    {{"POST", 1, 0, 0, {"godwit-reseal=backlog"}}, S3_OP_ResealReplicas},
     {{"DELETE", 1, 1, 0, {0}}, S3_OP_DeleteObject},
     {{"GET", 1, 1, 0, {"tagging", "versionId=x"}}, S3_OP_GetObjectTagging},
     {{"PUT", 1, 1, 0, {"tagging"}}, S3_OP_PutObjectTagging},
