@@ -3,7 +3,9 @@
  * A run keeps no state: each version's header says whether it is done. The
  * first pass reseals what it lists. The second lists again, and reads the
  * header of every version that the first has not settled: those that it has
- * resealed, and those that have changed or arrived since.
+ * resealed, and those that have changed or arrived since. The replicas are
+ * compared between the passes, so that the second also sees what a two-way link
+ * has brought while the run waited.
  */
 #include <pthread.h>
 #include <signal.h>
@@ -22,7 +24,8 @@
 #include "cli/frame/parallel.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
-#include "cli/sealed/reseal_stream.h"
+#include "cli/sealed/reseal_choice.h"
+#include "cli/sealed/reseal_replicas.h"
 #include "cli/sealed/reseal_version.h"
 #include "cli/transfer/objects.h"
 #include "client/s3_client.h"
@@ -30,10 +33,10 @@
 
 struct options {
     struct cli_options common;
-    struct config_list identity, recipient;
+    struct config_list identity, recipient, replace, keep;
     char *names;
     uint64_t parallel; /* each thread holds up to three parts in memory */
-    bool dry_run, bypass;
+    bool dry_run, bypass, drop_others;
 };
 
 static const struct config_row table[] = {
@@ -43,9 +46,20 @@ static const struct config_row table[] = {
         "at least one new recipient, with which each result is checked."),
     CLI_LIST(
         "recipient", recipient, "age1...",
-        "A public key that is to open the objects; -r for short. These keys "
-        "replace all "
-        "present recipients, so name every one that is to stay."),
+        "A public key that is to open the objects; -r for short. Without "
+        "--replace, these keys replace the present recipients whose identities "
+        "you give, and you must name every other one."),
+    CLI_LIST("replace", replace, "age1...",
+             "Replace only this recipient, in the versions that have it, and "
+             "keep their other recipients. Give its public key, or the id that "
+             "this command lists."),
+    CLI_LIST(
+        "keep", keep, "age1...",
+        "With --replace: the public key of a recipient that stays where it "
+        "is. You need not name one whose identity you give."),
+    CLI_FLAG("drop-others", drop_others,
+             "Drop the recipients that you have not named in any way. Without "
+             "this option, a version that has one is left."),
     CLI_TEXT(
         "names", names, "FILE",
         "The names of the objects are sealed with the identity in FILE. They "
@@ -76,6 +90,7 @@ struct run {
     bool exact;              /* @prefix is a whole key */
     bool second;             /* which pass it is */
     struct s3_versions page;
+    struct reseal_replicas replicas;
 
     pthread_mutex_t lock; /* for the rest, and for printing */
     struct buf settled;   /* of u64 fingerprints; sorted for the second pass */
@@ -157,7 +172,7 @@ static void record(struct run *r, const struct s3_version *v,
         r->count[result]++;
     }
     if (!r->second && (result == RESEAL_ALREADY || result == RESEAL_PLAIN ||
-                       result == RESEAL_LEFT)) {
+                       result == RESEAL_OTHER || result == RESEAL_LEFT)) {
         uint64_t print = fingerprint(v);
         buf_append(&r->settled, &print, sizeof print);
     }
@@ -181,6 +196,36 @@ static void work(void *arg, size_t index)
     pthread_mutex_lock(&r->lock);
     record(r, v, result, &err);
     pthread_mutex_unlock(&r->lock);
+}
+
+/* ---- replicas ---- */
+
+static void print_replica(void *run, const char *key, const char *version,
+                          const char *why)
+{
+    const struct s3_version v = {.key = (char *)key,
+                                 .version = (char *)version};
+
+    print_version(run, "left", &v, why);
+}
+
+static void print_replicas(void *run, const char *destination, uint64_t count,
+                           const char *why)
+{
+    const struct run *r = run;
+    struct result result;
+    struct json_writer *w =
+        result_start(&result, STRINGS("state", "replicas left", "destination",
+                                      destination, "reason", why));
+
+    json_write_u64(w, "count", count);
+    result_finish(&result, r->o->common.json);
+    if (!r->o->common.json) {
+        printf("left %llu version%s at ", (unsigned long long)count,
+               count == 1 ? "" : "s");
+        cli_print_name(destination);
+        printf(": %s\n", why);
+    }
 }
 
 /* ---- passes ---- */
@@ -228,6 +273,9 @@ static int passes(struct run *r, struct err *err)
     sigaction(SIGTERM, &once, NULL);
     r->how.progress = progress_new("reseal", 0, r->o->dry_run);
     rc = pass(r, err);
+    if (rc == 0 && !r->o->dry_run && r->how.confirms_replicas) {
+        rc = reseal_replicas_confirm(&r->replicas, err);
+    }
     if (rc == 0 && !r->o->dry_run) {
         if (r->settled.len > 0) {
             qsort(r->settled.data, r->settled.len / sizeof(uint64_t),
@@ -237,6 +285,10 @@ static int passes(struct run *r, struct err *err)
         rc = pass(r, err);
     }
     progress_free(r->how.progress);
+    if (rc != 0 || r->count[RESEAL_LEFT] + r->arrived > 0) {
+        buf_clear(
+            &r->replicas.confirmed); /* To be alike proves nothing then. */
+    }
     return rc;
 }
 
@@ -244,6 +296,7 @@ static int passes(struct run *r, struct err *err)
 
 static void print_totals_json(const struct run *r)
 {
+    const struct buf *confirmed = &r->replicas.confirmed;
     struct result result;
     struct json_writer *w = result_start(&result, NULL);
 
@@ -252,18 +305,22 @@ static void print_totals_json(const struct run *r)
     json_write_u64(w, "already", r->count[RESEAL_ALREADY]);
     json_write_u64(w, "not_sealed", r->count[RESEAL_PLAIN]);
     json_write_u64(w, "left", r->count[RESEAL_LEFT]);
+    json_write_u64(w, "other_keys", r->count[RESEAL_OTHER]);
+    json_write_u64(w, "replicas_left", r->replicas.left);
+    json_write_array(w, "replicas_confirmed");
+    for (size_t at = 0; at < confirmed->len;) {
+        const char *name = (const char *)confirmed->data + at;
+
+        json_write_text(w, nullptr, name);
+        at += strlen(name) + 1;
+    }
+    json_write_end(w);
     json_write_bool(w, "dry_run", r->o->dry_run);
     result_finish(&result, r->o->common.json);
 }
 
-/* @rc is the result of the passes. Returns 0 only if every sealed version has
- * the new recipients, or with --dry-run would get them. */
-static int conclude(const struct run *r, const char *place, int rc,
-                    struct err *err)
+static void print_totals(const struct run *r)
 {
-    unsigned long long done = r->count[RESEAL_DONE],
-                       left = r->count[RESEAL_LEFT];
-    unsigned long long already = r->count[RESEAL_ALREADY];
     char size[24];
 
     result_only(r->o->common.json);
@@ -271,19 +328,59 @@ static int conclude(const struct run *r, const char *place, int rc,
     printf(
         "Versions: %llu %s (%s), %llu had these recipients, %llu not "
         "sealed, %llu left\n",
-        done, r->o->dry_run ? "to reseal" : "resealed",
-        cli_size(r->bytes, true, size), already,
-        (unsigned long long)r->count[RESEAL_PLAIN], left);
+        (unsigned long long)r->count[RESEAL_DONE],
+        r->o->dry_run ? "to reseal" : "resealed",
+        cli_size(r->bytes, true, size),
+        (unsigned long long)r->count[RESEAL_ALREADY],
+        (unsigned long long)r->count[RESEAL_PLAIN],
+        (unsigned long long)r->count[RESEAL_LEFT]);
+    if (r->count[RESEAL_OTHER] > 0) {
+        printf("Versions without a replaced recipient: %llu\n",
+               (unsigned long long)r->count[RESEAL_OTHER]);
+    }
     if (r->o->names != NULL || r->sealed_names) {
         puts(
             "The names stay sealed as they were. Keep the identity that you "
             "give to --names.");
     }
+}
+
+static void print_success(const struct run *r, const char *place)
+{
+    const struct buf *confirmed = &r->replicas.confirmed;
+
+    fputs("Every sealed version at ", stdout);
+    cli_print_name(place);
+    printf("%s now has the new recipients.\n",
+           r->o->replace.count > 0 ? " that had a replaced recipient" : "");
+    for (size_t at = 0; at < confirmed->len;) {
+        const char *name = (const char *)confirmed->data + at;
+
+        fputs("So have the replicas at ", stdout);
+        cli_print_name(name);
+        puts(".");
+        at += strlen(name) + 1;
+    }
+    printf(
+        "The old key is still needed for objects elsewhere: in other folders, "
+        "in %sreplicas and backups, and on devices that have yet to deliver "
+        "them.\n",
+        confirmed->len > 0 ? "other " : "");
+}
+
+/* @rc is the result of the passes. Returns 0 only if every sealed version and
+ * its replicas have the new recipients, or with --dry-run would get them. */
+static int conclude(const struct run *r, const char *place, int rc,
+                    struct err *err)
+{
+    const uint64_t found = r->count[RESEAL_DONE] + r->count[RESEAL_ALREADY];
+
+    print_totals(r);
     fflush(stdout);
     if (rc != 0) {
         return err_wrap(err, ERR_IO, "not finished, so keep the old key");
     }
-    if (left > 0) {
+    if (r->count[RESEAL_LEFT] + r->replicas.left > 0) {
         return err_set(
             err, ERR_IO,
             "keep the old keys: the versions that are listed as left still "
@@ -297,28 +394,30 @@ static int conclude(const struct run *r, const char *place, int rc,
             "the devices the new recipients, and run this again",
             (unsigned long long)r->arrived);
     }
-    if (done + already == 0) {
+    if (found == 0 && r->count[RESEAL_OTHER] > 0) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "%s: found no version with a recipient that --replace "
+                       "names",
+                       place);
+    }
+    if (found == 0) {
         return err_set(err, ERR_NOT_FOUND,
                        "%s: found no sealed object. A folder must end in '/', "
                        "and sealed names need --names",
                        place);
     }
     if (!r->o->dry_run) {
-        fputs("Every sealed version at ", stdout);
-        cli_print_name(place);
-        puts(
-            " now has the new recipients.\nThe old key is still needed for "
-            "objects elsewhere: in other folders, in replicas and backups, "
-            "and on devices that have yet to deliver them.");
+        print_success(r, place);
     }
     return 0;
 }
 
 /* ---- the command ---- */
 
-static int read_keys(const struct options *o, struct reseal_keys *k,
+static int read_keys(const struct options *o, struct reseal_wish *w,
                      struct err *err)
 {
+    struct reseal_keys *k = &w->keys;
     int rc;
 
     if (o->identity.count == 0) {
@@ -334,7 +433,7 @@ static int read_keys(const struct options *o, struct reseal_keys *k,
                      "--identity: also give the identity of a new recipient. "
                      "An object is replaced only when that key has opened it");
     }
-    return rc;
+    return rc != 0 ? rc : reseal_wish_read(w, &o->replace, &o->keep, err);
 }
 
 static int read_prefix(struct run *r, const char *key, struct err *err)
@@ -348,13 +447,35 @@ static int read_prefix(struct run *r, const char *key, struct err *err)
                                         &r->prefix, err);
 }
 
+static int reseal(struct run *r, const char *place, struct err *err)
+{
+    r->replicas = (struct reseal_replicas){.how = &r->how,
+                                           .prefix = r->prefix,
+                                           .is_exact = r->exact,
+                                           .on_left = print_replica,
+                                           .on_others = print_replicas,
+                                           .arg = r};
+    int rc =
+        reseal_replicas_probe(&r->replicas, &r->how.confirms_replicas, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (r->how.wish->keys.count == 1 && r->o->replace.count == 0) {
+        fputs(UNSEAL_SPARE_ADVICE, stderr);
+    }
+    rc = conclude(r, place, passes(r, err), err);
+    buf_free(&r->replicas.confirmed);
+    return rc;
+}
+
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
     struct cli_target target = {0};
-    struct reseal_keys keys = {.count = 0};
+    struct reseal_wish wish = {.drops_others = o->drop_others};
     struct run r = {.o = o,
-                    .how = {.keys = &keys,
+                    .how = {.wish = &wish,
                             .dry_run = o->dry_run,
                             .bypass = o->bypass,
                             .stop = &stop},
@@ -365,18 +486,15 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = err_set(err, ERR_BAD_INPUT, "%s: the bucket name is missing",
                      argv[rest]);
     }
-    rc = rc == 0 ? read_keys(o, &keys, err) : rc;
+    rc = rc == 0 ? read_keys(o, &wish, err) : rc;
     rc = rc == 0 ? read_prefix(&r, target.key, err) : rc;
     rc = rc == 0 ? cli_open(&o->common, &r.how.client, err) : rc;
     if (rc == 0) {
-        if (keys.count == 1) {
-            fputs(UNSEAL_SPARE_ADVICE, stderr);
-        }
         r.how.bucket = target.bucket;
-        rc = conclude(&r, argv[rest], passes(&r, err), err);
+        rc = reseal(&r, argv[rest], err);
     }
     s3_client_free(r.how.client);
-    unseal_identities_free(&keys.all);
+    reseal_wish_free(&wish);
     mem_wipe(&r.names, sizeof r.names);
     buf_free(&r.settled);
     free(r.prefix);
@@ -393,12 +511,16 @@ const struct cli_command cli_reseal = {
     "this machine. The store replaces only the version's bytes: its id, time, "
     "metadata, tags and retention stay, and its ETag and size change.\n\n"
     "Versions under a legal hold or a retention are left as they are, and "
-    "listed with the reason. A linked bucket is refused. If the command is "
-    "interrupted, run it again: it skips what is done.\n\n"
-    "The exit status is 0 only if every sealed version at that place has the "
-    "new recipients. Replicas, backups, sealed names and objects that are "
-    "still "
-    "on devices may need the old key even then (docs/internals/SEAL.md).",
+    "listed with the reason. So are those that would lose a recipient which "
+    "you have not named. If the command is interrupted, run it again: it skips "
+    "what is done.\n\n"
+    "A link to another Godwit store carries the new bytes to the replicas, and "
+    "the command waits for that. A link to any other store is refused.\n\n"
+    "The exit status is 0 only if every sealed version at that place, and "
+    "every "
+    "replica, has the new recipients. Backups, sealed names and objects that "
+    "are still on devices may need the old key even then "
+    "(docs/internals/SEAL.md).",
     table,
     CLI_ACT(act, struct options, 1, 1),
 };

@@ -97,6 +97,11 @@ static int open_header(const struct seal_identity *identity,
     return rc;
 }
 
+bool reseal_opens(const struct seal_identity *identity, const struct buf *head)
+{
+    return open_header(identity, head, nullptr) == 0;
+}
+
 bool reseal_mark(const struct reseal_keys *k, const struct buf *head,
                  char out[RESEAL_MARK_TEXT])
 {
@@ -148,7 +153,7 @@ static bool has_recipients(const struct reseal_keys *k, const struct buf *head,
         }
     }
     for (size_t i = 0; same && i < k->held_count; i++) {
-        same = open_header(k->held[i], head, NULL) == 0;
+        same = reseal_opens(k->held[i], head);
     }
     return same;
 }

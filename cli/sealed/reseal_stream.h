@@ -42,6 +42,7 @@ enum reseal_need {
     RESEAL_NOT_SEALED,
     RESEAL_NOT_NEEDED, /* it is sealed to exactly these recipients */
     RESEAL_NEEDED,
+    RESEAL_NOT_MEANT, /* it lacks the recipients that are to be replaced */
 };
 
 /* Judges an object by its head. @mark is what reseal_mark gave when the object
@@ -49,6 +50,9 @@ enum reseal_need {
  * another error if the header is damaged or in ASCII armor. */
 int reseal_look(const struct reseal_keys *k, const struct buf *head,
                 const char *mark, enum reseal_need *out, struct err *err);
+/* Returns true if @identity opens the header in @head. */
+[[nodiscard]] bool reseal_opens(const struct seal_identity *identity,
+                                const struct buf *head);
 /* An age file does not name its recipients. This computes a text from them and
  * from the file's head, by which a later run knows the file. Returns false for
  * an envelope, which needs none. */

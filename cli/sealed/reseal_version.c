@@ -9,10 +9,10 @@
 #include "base/names.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/progress.h"
-#include "cli/sealed/reseal_stream.h"
+#include "cli/sealed/reseal_choice.h"
 #include "cli/transfer/upload.h"
 #include "client/s3_client.h"
-#include "gateway/s3/sealed/s3_reseal.h"
+#include "store/documents/reseal_stamp.h"
 
 #define PART_BYTES ((uint64_t)8 << 20)
 #define GROWTH_MAX 1024 /* bytes that more recipients can add */
@@ -28,6 +28,7 @@ static const char *const encryption[] = {SSE, SSE "-aws-kms-key-id",
 struct job {
     const struct reseal_how *how;
     const struct s3_version *v;
+    struct reseal_keys keys; /* of this version */
     struct buf in;  /* the old bytes that were read last; at first the head */
     struct buf out; /* new bytes that are not yet sent */
     char *old_mark;
@@ -78,7 +79,7 @@ static int read_range(struct job *j, uint64_t offset, uint64_t max,
 
 /* ---- writing ---- */
 
-#define HEADERS_MAX (ENCRYPTION + 4)
+#define HEADERS_MAX (ENCRYPTION + 5)
 enum { WITH_ENCRYPTION = 1, WITH_COMMIT = 2 };
 
 /* Returns a request about the version, which uses the room in @headers. */
@@ -88,6 +89,9 @@ static struct s3_put request(const struct job *j, unsigned with,
     size_t n = 0;
 
     headers[n++] = (struct http_header){RESEAL_HEADER, j->target};
+    if (j->how->confirms_replicas) {
+        headers[n++] = (struct http_header){RESEAL_LINKED_HEADER, "true"};
+    }
     if (j->how->bypass) {
         headers[n++] =
             (struct http_header){"x-amz-bypass-governance-retention", "true"};
@@ -118,7 +122,7 @@ static int ask(struct job *j, struct err *err)
     int rc;
 
     p.body.data = "";
-    reseal_describe(j->how->keys, &j->in, &to);
+    reseal_describe(&j->keys, &j->in, &to);
     rc = s3_client_post(j->how->client, &p,
                         STRINGS(RESEAL_SUBRESOURCE, (const char *)to.data),
                         &answer, err);
@@ -151,7 +155,7 @@ static int send_part(struct job *j, struct err *err)
 
     if (j->upload == NULL) {
         const struct s3_put p = request(j, WITH_ENCRYPTION, headers);
-        reseal_mark(j->how->keys, &j->out, j->mark);
+        reseal_mark(&j->keys, &j->out, j->mark);
         rc = s3_client_create_upload(j->how->client, &p, &j->upload, NULL, err);
     }
     u = upload_of(j);
@@ -176,7 +180,7 @@ static int commit(struct job *j, struct err *err)
     int rc;
 
     if (j->upload == NULL) {
-        reseal_mark(j->how->keys, &j->out, j->mark);
+        reseal_mark(&j->keys, &j->out, j->mark);
         p = request(j, WITH_ENCRYPTION | WITH_COMMIT, headers);
         p.body = (struct s3_body){.data = j->out.data, .size = j->out.len};
         return s3_client_put_object(j->how->client, &p, NULL, err);
@@ -196,7 +200,7 @@ static int rewrite(struct job *j, struct err *err)
     uint64_t part_bytes = upload_part_size(j->v->size + GROWTH_MAX, PART_BYTES);
     struct reseal_stream *s = NULL;
     uint64_t at = 0;
-    int rc = reseal_begin(j->how->keys, &j->in, &j->out, &s, err);
+    int rc = reseal_begin(&j->keys, &j->in, &j->out, &s, err);
 
     while (rc == 0 &&
            (rc = reseal_update(s, j->in.data, j->in.len, err)) == 0 &&
@@ -244,10 +248,14 @@ static enum reseal_result run(struct job *j, struct err *err)
     int rc = j->v->size > 0 ? read_range(j, 0, RESEAL_HEAD, err) : 0;
 
     if (rc == 0 && j->in.len > 0) {
-        rc = reseal_look(j->how->keys, &j->in, j->old_mark, &need, err);
+        rc = reseal_choose(j->how->wish, &j->in, j->old_mark, &j->keys, &need,
+                           err);
     }
     if (rc != 0) {
         return result_of(rc);
+    }
+    if (need == RESEAL_NOT_MEANT) {
+        return RESEAL_OTHER;
     }
     if (need != RESEAL_NEEDED) {
         return need == RESEAL_NOT_NEEDED ? RESEAL_ALREADY : RESEAL_PLAIN;

@@ -17,15 +17,16 @@
 
 struct err;
 struct progress;
-struct reseal_keys;
+struct reseal_wish;
 struct s3_client;
 struct s3_version;
 
 struct reseal_how {
     struct s3_client *client;
     const char *bucket;
-    const struct reseal_keys *keys;
+    const struct reseal_wish *wish;
     bool dry_run, bypass;
+    bool confirms_replicas; /* the run will ask about them */
     struct progress *progress;
     const atomic_bool *stop; /* once it is true, no more bytes are sent */
 };
@@ -34,7 +35,8 @@ enum reseal_result {
     RESEAL_DONE, /* with @dry_run: the store would accept it */
     RESEAL_ALREADY,
     RESEAL_PLAIN,
-    RESEAL_GONE, /* it was deleted since it was listed */
+    RESEAL_OTHER, /* it lacks the recipients that are to be replaced */
+    RESEAL_GONE,  /* it was deleted since it was listed */
     /* The others come with a message. */
     RESEAL_CHANGED, /* it may have been replaced since it was listed */
     RESEAL_LEFT,    /* this version cannot be resealed now */

@@ -171,7 +171,10 @@ def test_seal(machines):
     assert "a.json" not in m.sh("godwit ls --recursive s3://bucket/")
     new = {f"age1{name}...": m.run("SEAL.md", f"godwit identity add --output {name}.key")
            .split()[-1] for name in ("new", "spare")}
-    m.run("SEAL.md", "godwit reseal s3://bucket/", new)
+    m.run("SEAL.md", "godwit reseal s3://bucket/ --identity key", new)
+    new |= {f"age1{name}...": m.sh(f"godwit identity add --output {name}.key").split()[-1] for name in ("next", "partner")}
+    m.run("SEAL.md", "godwit reseal s3://bucket/ --identity spare.key", new)
+    m.sh("! godwit cat --identity new.key s3://bucket/report.pdf.sealed")
     assert m.sh("godwit cat --identity spare.key s3://bucket/report.pdf.sealed") == "report\n"
 
 

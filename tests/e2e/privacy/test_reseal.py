@@ -5,21 +5,16 @@ Method: one store of three partitions. Results are opened by seal_reference.py o
 age. A proxy lets a test act just before a chosen request of the command.
 """
 import base64
-import contextlib
 import datetime
-import http.client
-import http.server
 import json
 import re
-import threading
 
 import pytest
 
-from rig.edge import seal_reference
 from rig import util
+from rig.edge.resealing import PARTS, Key, World
 from rig.server import Server
 
-PARTS = (8 << 20) + 200_000  # bytes that take two parts
 RESEAL = "x-amz-godwit-reseal"
 
 
@@ -32,116 +27,6 @@ def store():
         s.verify()
     finally:
         s.close()
-
-
-class Key:
-    def __init__(self, store, path):
-        self.path = str(path)
-        self.recipient = store.cli("identity", "create", "--output", self.path).stdout.decode().strip()
-        self.private = seal_reference.bech32_bytes(
-            re.search("AGE-SECRET-KEY-1[A-Z0-9]+", path.read_text()).group())
-
-
-class World:
-    def __init__(self, store, bucket, folder):
-        self.store, self.bucket, self.folder = store, bucket, folder
-        self.s3 = store.client()
-        self.old, self.new, self.spare = (Key(store, folder / n) for n in ("old", "new", "spare"))
-
-    def do(self, operation, key=None, **more):
-        return getattr(self.s3, operation)(Bucket=self.bucket, **({"Key": key} if key else {}), **more)
-
-    def versioned(self):
-        self.do("put_bucket_versioning", VersioningConfiguration={"Status": "Enabled"})
-
-    def policy(self, **members):
-        path = self.folder / "policy"
-        path.write_text(json.dumps({"version": 1, "bucket": self.bucket, **members}))
-        self.store.cli("policy", "apply", str(path))
-
-    def remote(self, name, server):
-        access, secret = server.credentials
-        (self.folder / "secret").write_text(secret)
-        self.store.cli("remote", "add", name, "--url", server.endpoint, "--access-key", access,
-                       "--secret-file", str(self.folder / "secret"))
-
-    def sealed(self, text, *flags, to=None):
-        (self.folder / "text").write_bytes(text)
-        return self.store.cli("seal", str(self.folder / "text"), "--output", "-", "-r",
-                              (to or self.old).recipient, *flags).stdout
-
-    def put(self, key, text=b"text", flags=(), **more):
-        return self.do("put_object", key, Body=self.sealed(text, *flags), **more).get("VersionId", "null")
-
-    def stored(self, key, version=None):
-        return self.do("get_object", key, **({"VersionId": version} if version else {}))["Body"].read()
-
-    def opened(self, by, key, version=None):
-        return seal_reference.open_envelope(by.private, self.stored(key, version))[1]
-
-    def reseal(self, *flags, place="", status=0, to=None, **more):
-        recipients = [word for k in to or (self.new, self.spare) for word in ("-r", k.recipient)]
-        out = self.store.cli("reseal", f"s3://{self.bucket}/{place}", "--identity", self.old.path,
-                             "--identity", self.new.path, *recipients, *flags, check=False, **more)
-        said = (out.stdout + out.stderr).decode()
-        assert out.returncode == status, said
-        assert status == 0 or "now has the new recipients" not in said
-        return said
-
-    def versions(self):
-        listed = self.do("list_object_versions")
-        return listed.get("Versions", []), listed.get("DeleteMarkers", [])
-
-    def facts(self):
-        """All that a reseal must keep."""
-        versions, markers = self.versions()
-        for v in versions:
-            which = {"VersionId": v["VersionId"]}
-            head = self.do("head_object", v["Key"], **which)
-            v.update(head, ResponseMetadata=None, ETag=None, Size=None, ContentLength=None,
-                     ChecksumAlgorithm=None, ChecksumType=None, LastModified=v["LastModified"],
-                     tags=self.do("get_object_tagging", v["Key"], **which)["TagSet"],
-                     acl=self.do("get_object_acl", v["Key"], **which)["Grants"])
-        return versions, markers
-
-    def uploads(self):
-        return self.do("list_multipart_uploads").get("Uploads", [])
-
-    @contextlib.contextmanager
-    def proxy(self, hook):
-        """Calls hook(request) before it passes a request on. The hook may change the
-        request's body and headers, or return a status to answer with."""
-        port = self.store.port
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def relay(self):
-                self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-                status = hook(self)
-                if status:
-                    self.send_error(status)
-                    return
-                with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as c:
-                    c.request(self.command, self.path, self.body, dict(self.headers))
-                    reply = c.getresponse()
-                    body = reply.read()
-                self.send_response_only(reply.status)
-                for name, value in reply.getheaders():
-                    self.send_header(name, value)
-                self.end_headers()
-                self.wfile.write(body)
-
-            do_GET = do_PUT = do_POST = do_DELETE = relay
-            protocol_version = "HTTP/1.1"
-
-            def log_message(self, *_):
-                pass
-
-        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-            threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
-            try:
-                yield {"GODWIT_ENDPOINT": f"http://127.0.0.1:{server.server_port}"}
-            finally:
-                server.shutdown()
 
 
 def commits(request):
@@ -204,7 +89,27 @@ def test_formats_stay(w):
     util.run("age", "-d", "-i", w.spare.path, "-o", str(w.folder / "out"), str(w.folder / "file.age"))
     assert (w.folder / "out").read_bytes() == text
     assert "2 had" in w.reseal()
-    assert "2 resealed" in w.reseal(to=(w.new, Key(w.store, w.folder / "other spare")))
+    others = w.new, Key(w.store, w.folder / "other spare")
+    said = w.reseal(to=others, status=1)
+    assert "/age: it is an age file with a recipient" in said and "/zstd: it would lose the recipient" in said
+    assert "2 resealed" in w.reseal("--drop-others", to=others)
+
+
+def test_one_recipient_is_replaced_and_the_others_stay(w):
+    lost, partner = Key(w.store, w.folder / "lost"), Key(w.store, w.folder / "partner")
+    w.put("own", flags=["-r", lost.recipient])
+    w.put("shared", flags=["-r", lost.recipient, "-r", partner.recipient])
+    w.do("put_object", "foreign", Body=w.sealed(b"text", to=partner))
+    foreign = w.stored("foreign")
+    lost_id, = re.findall("/own: it would lose the recipient ([0-9a-f]{16}):", w.reseal(status=1))
+    assert "found no version with a recipient" in w.reseal("--replace", w.spare.recipient, to=[w.new], status=1)
+    said = w.reseal("--replace", lost_id, to=[w.new], status=1)
+    assert re.search("/shared: it would lose .* with --keep", said) and "1 resealed" in said
+    said = w.reseal("--replace", lost.recipient, "--keep", partner.recipient, "--json", to=[w.new])
+    assert {"resealed": 1, "already": 1, "other_keys": 1}.items() <= json.loads(said.splitlines()[0]).items()
+    assert w.openers("own", lost, partner) == [w.old, w.new]
+    assert w.openers("shared", lost, partner) == [w.old, w.new, partner]
+    assert w.stored("foreign") == foreign
 
 
 def test_a_file_in_armor_is_not_taken_for_plain(w):
@@ -344,7 +249,7 @@ def test_new_bytes_return_to_their_class_and_only_growth_needs_quota(w, server, 
     assert w.opened(w.new, "k") == text and w.do("head_object", "k")["StorageClass"] == "VAULT"
 
 
-def test_refusals(w, server, bucket_of):
+def test_refusals(w):
     w.versioned()
     version = w.put("k")
     listed = w.versions()
@@ -360,10 +265,4 @@ def test_refusals(w, server, bucket_of):
     with util.refused(400, "InvalidRequest"):
         w.do("complete_multipart_upload", "k", **upload,
              MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
-
-    far = bucket_of(server)
-    server.client().put_bucket_versioning(Bucket=far, VersioningConfiguration={"Status": "Enabled"})
-    w.remote("far", server)
-    w.store.cli("link", "add", w.bucket, f"far/{far}")
-    assert "the bucket is linked" in w.reseal(status=1)
     assert w.versions() == listed

@@ -46,7 +46,7 @@ def repeat_parcel(w, then):
 
 @step("reseal", weight=1.5)
 def reseal(w):
-    """The command refuses linked buckets and locked versions, and a restore would undo its work."""
+    """The command refuses locked versions and links to other kinds of store, and a restore would undo its work."""
     device = w.devices
     need(device.retired_keys and device.arrived() and stores_are_sound(w) and not device.has_met_locks)
     need({"links", "sites", "backups"}.isdisjoint(w.subjects) and "recipient" not in w.troubles)
