@@ -17,9 +17,6 @@
 #define PART_BYTES ((uint64_t)8 << 20)
 #define GROWTH_MAX 1024 /* bytes that more recipients can add */
 #define SSE "x-amz-server-side-encryption"
-/* No version has this ETag. So a store that does not know RESEAL_HEADER
- * refuses the write, and does not take it for a new version. */
-#define NO_ETAG "\"reseal\""
 
 static const char *const encryption[] = {SSE, SSE "-aws-kms-key-id",
                                          SSE "-bucket-key-enabled"};
@@ -102,7 +99,7 @@ static struct s3_put request(const struct job *j, unsigned with,
         }
     }
     if ((with & WITH_COMMIT) != 0) {
-        headers[n++] = (struct http_header){"if-match", NO_ETAG};
+        headers[n++] = (struct http_header){"if-match", RESEAL_NO_ETAG};
     }
     if ((with & WITH_COMMIT) != 0 && j->mark[0] != '\0') {
         headers[n++] = (struct http_header){RESEAL_MARK_HEADER, j->mark};

@@ -6,6 +6,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/http/request.h"
+#include "store/documents/reseal_stamp.h"
 
 bool s3_etag_may_test(struct request *r, const char *key, const char *version,
                       const char *etag)
@@ -42,7 +43,13 @@ bool s3_etag_require(struct request *r)
                               r->op != S3_OP_CompleteMultipartUpload)) {
         return true;
     }
-    if (s3_etag_may_test(r, r->key, version, request_header(r, "if-match")) &&
+    const char *etag = request_header(r, "if-match");
+
+    if (etag != nullptr && strcmp(etag, RESEAL_NO_ETAG) == 0 &&
+        request_header(r, RESEAL_HEADER) != nullptr) {
+        etag = nullptr; /* That condition tells nothing of the object. */
+    }
+    if (s3_etag_may_test(r, r->key, version, etag) &&
         s3_etag_may_test(r, r->key, version, other)) {
         return true;
     }

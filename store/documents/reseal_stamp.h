@@ -19,6 +19,9 @@
 
 /* "VERSION ETAG": the version whose bytes are to be replaced. */
 #define RESEAL_HEADER "x-amz-godwit-reseal"
+/* No version has this ETag. So a store that does not know RESEAL_HEADER
+ * refuses the write, and does not take it for a new version. */
+#define RESEAL_NO_ETAG "\"reseal\""
 /* A text that the client keeps with the new bytes, and gets back by GET. */
 #define RESEAL_MARK_HEADER "x-amz-godwit-reseal-mark"
 #define RESEAL_MARK_MAX 64
