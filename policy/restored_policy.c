@@ -8,7 +8,6 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "policy/iam_statement.h"
-#include "policy/narrow.h"
 #include "policy/store_policy.h"
 
 struct parts {
@@ -192,19 +191,6 @@ void restored_policy_compose(const char *older, const char *later, bool adds,
 }
 
 /* ---- bucket policies ---- */
-
-bool restored_policy_is_public(const char *policy)
-{
-    struct json_tree *tree = json_tree_of(policy);
-    bool is_public = false;
-
-    IAM_EACH_STATEMENT (statement, json_tree_root(tree)) {
-        is_public = is_public || (!iam_statement_denies(statement) &&
-                                  narrow_is_for_everyone(statement));
-    }
-    json_tree_free(tree);
-    return is_public;
-}
 
 static size_t write_denies(struct json_writer *w,
                            const struct json_node *policy)

@@ -24,8 +24,5 @@ void restored_policy_compose(const char *older, const char *later, bool adds,
  * if they have none. */
 void restored_policy_denies(const char *older, const char *later,
                             struct buf *out);
-/* Returns true if the bucket policy allows anything to everyone, under any
- * condition. */
-[[nodiscard]] bool restored_policy_is_public(const char *policy);
 
 #endif

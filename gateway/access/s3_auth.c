@@ -265,18 +265,22 @@ bool s3_admit_others(struct request *r)
 }
 
 /* A restore may bring back root's stored keys and ended sessions too. Its era
- * is its time. */
+ * is its time. A URL or a form that root's key has signed is in other hands. */
 static bool is_root_of_now(const struct request *r)
 {
     if (!r->user->root) {
         return false;
     }
-    if (r->session == NULL) {
-        return !r->user->key_is_stored ||
-               access_is_configured(r->store, r->auth.access_key);
+    if (r->session != NULL) {
+        return access_is_configured(r->store, r->session->claims.access_key) &&
+               r->session->claims.made_ms >=
+                   meta_point_now(r->store->meta, 0).era;
     }
-    return access_is_configured(r->store, r->session->claims.access_key) &&
-           r->session->claims.made_ms >= meta_point_now(r->store->meta, 0).era;
+    if (r->auth.presigned || r->op == S3_OP_PostObject) {
+        return false;
+    }
+    return !r->user->key_is_stored ||
+           access_is_configured(r->store, r->auth.access_key);
 }
 
 /* Call it when the signature is good. Returns false if it has replied. */

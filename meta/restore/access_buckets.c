@@ -13,7 +13,6 @@
 #include "meta/restore/survivor.h"
 #include "meta/restore/tally.h"
 #include "meta/tables/users/command_user.h"
-#include "policy/acl.h"
 #include "policy/restored_policy.h"
 
 struct former_owner {
@@ -26,7 +25,6 @@ struct work {
     struct survivor *heir; /* or null */
     uint64_t source_as_of_ms;
     bool is_site, revives;
-    struct access_readers *readers; /* null if it revives */
     struct tally closed, disowned, ruled;
     struct err *err;
 };
@@ -186,67 +184,10 @@ static int take_shared_rules(struct work *w, struct bucket *b)
     return query_close(&q);
 }
 
-bool access_is_public_acl(struct command_bytes stored)
-{
-    struct acl acl = {};
-    const bool is_public =
-        stored.len > 0 &&
-        acl_decode(stored.p, stored.len, &acl, nullptr) == 0 &&
-        acl_is_public(&acl);
-
-    acl_free(&acl);
-    return is_public;
-}
-
-static bool may_expose(enum meta_config_kind kind, const struct values *v)
-{
-    const char *then = text_of(&v->then), *now = text_of(&v->now);
-
-    if (kind == META_CONFIG_STORE_POLICY) {
-        return !restored_policy_same_privacy(then, now);
-    }
-    return strcmp(then, now) != 0 ||
-           (kind == META_CONFIG_POLICY && restored_policy_is_public(now)) ||
-           (kind == META_CONFIG_ACL &&
-            access_is_public_acl(bytes_of_buf(&v->now)));
-}
-
-static void doubt_readers(struct access_readers *r, const struct bucket *b)
-{
-    CHECK(r->bucket_count == 0 ||
-          strcmp(r->buckets[r->bucket_count - 1], name_of(b)) < 0);
-    r->buckets = array_grow(r->buckets, r->bucket_count, sizeof *r->buckets);
-    r->buckets[r->bucket_count++] = mem_strdup(name_of(b));
-}
-
-/* Call it while the bucket still has the backup's settings. */
-static int note_readers(struct access_readers *r, struct bucket *b)
-{
-    static const enum meta_config_kind kinds[] = {
-        META_CONFIG_POLICY, META_CONFIG_ACL, META_CONFIG_OWNERSHIP,
-        META_CONFIG_PUBLIC_ACCESS, META_CONFIG_STORE_POLICY};
-
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        [[gnu::cleanup(values_free)]] struct values v = {};
-        const int rc = values_read(b, kinds[i], &v);
-        if (rc != 0) {
-            return rc;
-        }
-        if (may_expose(kinds[i], &v)) {
-            doubt_readers(r, b);
-            break;
-        }
-    }
-    return 0;
-}
-
 static int take_access(struct work *w, struct bucket *b)
 {
-    int rc = note_readers(w->readers, b);
+    int rc = take_settings(b);
 
-    if (rc == 0) {
-        rc = take_settings(b);
-    }
     if (rc == 0 && w->is_site) {
         rc = take_shared_rules(w, b);
     }
@@ -306,12 +247,11 @@ static int settle(struct work *w, struct bucket *b, uint64_t created_ms)
         (w->is_site ? b->has_same_owner : b->other_id == b->id)) {
         return take_access(w, b);
     }
-    if (w->revives) {
-        return is_merged(b) ? protect_merged(w, b) : 0;
-    }
     if (is_merged(b)) {
-        doubt_readers(w->readers, b);
         return protect_merged(w, b);
+    }
+    if (w->revives) {
+        return 0;
     }
     if (w->heir != nullptr && created_ms > w->source_as_of_ms) {
         rc = find_namesake(b, w->heir);
@@ -320,7 +260,6 @@ static int settle(struct work *w, struct bucket *b, uint64_t created_ms)
         }
     }
     b->other_id = 0;
-    doubt_readers(w->readers, b); /* its last restrictions have gone with it */
     if (w->is_site) { /* the group's items say that it has no settings */
         tally_add(&w->closed, name_of(b));
         return take_settings(b);
@@ -451,7 +390,6 @@ int access_buckets_take(struct access_buckets *b, struct err *err)
     struct work w = {.source = b->source,
                      .made = b->made,
                      .is_site = b->is_site,
-                     .readers = b->readers,
                      .err = err};
     struct tally returned = {};
     struct survivor heir = {};
@@ -466,17 +404,6 @@ int access_buckets_take(struct access_buckets *b, struct err *err)
         rc = for_each(&w, SQL(BUCKETS " ORDER BY +name"), settle);
     }
     survivor_close(&heir);
-    if (rc == 0) {
-        rc = sql_has(
-            &b->made->db, err, &b->readers->go_by_tags,
-            SQL("SELECT 1 FROM (SELECT policy FROM user"
-                " UNION ALL SELECT policy FROM user_group"
-                " UNION ALL SELECT terms FROM key_terms"
-                " UNION ALL SELECT value FROM bucket_config WHERE kind = ?1)"
-                " WHERE instr(lower(CAST(policy AS TEXT)), "
-                "'existingobjecttag')",
-                U64(META_CONFIG_POLICY)));
-    }
     for (size_t i = 0; i < b->owner_count && rc == 0; i++) {
         rc = settle_owner(&w, &b->owners[i], &returned);
     }

@@ -6,10 +6,9 @@
  * of a version is its ACL. What the source lacks comes back private. A bucket
  * that was deleted and made anew is another bucket.
  *
- * No ACL keeps a version from those whom a policy admits. So where a version
- * returns to the public, or may return to readers that it did not have in the
- * backup or at its end, the store admits only root until the operator has
- * accepted that.
+ * No ACL keeps a version from those whom a policy admits, and no catalogue
+ * knows who has a session or a presigned URL. So if any version returns, the
+ * store admits only root until the operator has accepted that.
  *
  * Threads: one.
  */
@@ -18,28 +17,16 @@
 
 #include <stddef.h>
 
-#include "meta/command/command.h"
-
 struct access_source;
 struct buf;
 struct err;
 struct survivor;
-
-/* Says where a version that returns may have readers whom nobody gave it. */
-struct access_readers {
-    bool differ_everywhere;
-    char **buckets; /* sorted; public, gone, or with another access */
-    size_t bucket_count;
-    bool go_by_tags;   /* so earlier tags can grant */
-    bool get_versions; /* the result of access_versions_take */
-};
 
 struct access_buckets {
     struct survivor *source, *made; /* their first partitions */
     const char *heir;               /* as in struct access_source */
     bool is_site;                   /* both are the same site of a group */
     struct buf *report;
-    struct access_readers *readers; /* gets its @buckets and @go_by_tags */
     bool has_former_owners; /* Output: removed accounts have returned. */
     /* Private: */
     struct former_owner *owners;
@@ -63,13 +50,10 @@ void access_buckets_free(struct access_buckets *b);
                                         struct survivor *made,
                                         struct buf *report, struct err *err);
 
-/* @stored is the ACL of a bucket or a version, and may be empty. */
-[[nodiscard]] bool access_is_public_acl(struct command_bytes stored);
-
 /* access_versions.c: does the versions of the new catalogue in @made. */
 [[nodiscard]] int access_versions_take(const struct access_source *source,
                                        const char *made, unsigned partitions,
-                                       struct access_readers *readers,
-                                       struct buf *report, struct err *err);
+                                       bool *has_returning, struct buf *report,
+                                       struct err *err);
 
 #endif

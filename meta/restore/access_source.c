@@ -114,13 +114,15 @@ static void consider(struct choice *c, const char *dir, bool is_in_use)
     c->best.first.apply.db = &c->best.first.db;
 }
 
-/* Returns true unless @s has all that the drives have seen in its era. */
-static bool lags_behind_drives(const struct meta_rebuild *r, struct survivor *s)
+/* Returns true unless @s has all that the drives have seen from @first_era on.
+ * They have seen a later era than that of @s if a restore was undone. */
+static bool lags_behind_drives(const struct meta_rebuild *r, struct survivor *s,
+                               uint64_t first_era)
 {
     for (size_t i = 0; i < r->seen_count; i++) {
         const struct meta_point *p = &r->seen[i];
         uint64_t passed = 0;
-        if (p->partition == 0 && p->era == s->era &&
+        if (p->partition == 0 && p->era >= first_era &&
             (lookup_passed(&s->db, nullptr, p->timeline, p->index, &passed) !=
                  0 ||
              passed == 0)) {
@@ -153,7 +155,8 @@ static bool has_last_change(const struct meta_rebuild *r, struct survivor *s,
     if (!has_majority && may_have_peers(s)) {
         return false;
     }
-    return (is_mirror && !r->unmirrored) || !lags_behind_drives(r, s);
+    const bool is_kept_mirror = is_mirror && !r->unmirrored;
+    return !lags_behind_drives(r, s, is_kept_mirror ? s->era + 1 : s->era);
 }
 
 /* @own is that of the state which is being restored. */

@@ -7,7 +7,6 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/names.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "crypto/root_key.h"
@@ -180,8 +179,7 @@ static bool keeps_access(const struct access_task *task)
 static int report_differences(struct pair *p)
 {
     struct buf lines = {};
-    int rc = losses_compare_access(&p->source.db, &p->made.db, &lines,
-                                   &p->task->has_other_readers, p->err);
+    int rc = losses_compare_access(&p->source.db, &p->made.db, &lines, p->err);
 
     if (rc == 0 && lines.len > 0) {
         buf_printf(p->task->report,
@@ -435,12 +433,11 @@ static int revive(struct pair *p)
     return rc == 0 ? grant_all(p, true) : rc;
 }
 
-static int take_first(struct pair *p, struct access_readers *readers)
+static int take_first(struct pair *p)
 {
     struct access_buckets buckets = {.source = &p->source,
                                      .heir = p->task->source->heir,
                                      .made = &p->made,
-                                     .readers = readers,
                                      .report = p->task->report};
     int rc = access_buckets_note_owners(&buckets, p->err);
 
@@ -476,11 +473,9 @@ int access_take(struct access_task *task, struct err *err)
     }
     CHECK(strcmp(task->source->dir, task->made) != 0);
     const unsigned partitions = task->rebuild->partitions;
-    struct access_readers readers = {.differ_everywhere =
-                                         task->has_other_readers};
     int rc = pair_open(&p);
     if (rc == 0) {
-        rc = keeps_access(task) ? take_first(&p, &readers) : revive(&p);
+        rc = keeps_access(task) ? take_first(&p) : revive(&p);
     }
     rc = pair_close(&p, rc);
     if (rc == 0 && keeps_access(task)) {
@@ -489,9 +484,7 @@ int access_take(struct access_task *task, struct err *err)
     }
     if (rc == 0 && keeps_access(task)) {
         rc = access_versions_take(task->source, task->made, partitions,
-                                  &readers, task->report, err);
+                                  &task->has_returning, task->report, err);
     }
-    task->exposes = readers.get_versions;
-    names_free(readers.buckets, readers.bucket_count);
     return rc;
 }

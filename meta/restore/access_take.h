@@ -21,10 +21,7 @@ struct access_task {
     const struct access_source *source;
     const char *made;   /* the folder of the new catalogue */
     struct buf *report; /* gets lines for the operator */
-    /* Output: versions return to readers whom the operator must accept first.
-     */
-    bool exposes;
-    bool has_other_readers; /* private */
+    bool has_returning; /* Output: versions return (access_buckets.h). */
 };
 
 /* Returns true if those tables can be read in the first partition @s. */

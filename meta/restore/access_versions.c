@@ -1,4 +1,4 @@
-/* The ACLs and the readers of restored versions (access_buckets.h). */
+/* The ACLs of restored versions, and those that return (access_buckets.h). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,6 +27,7 @@ enum {
     MODIFIED,
     ATTRS,
     TAGS,
+    ETAG,
     FLAGS,
     NAME,
     IS_CURRENT
@@ -35,15 +36,15 @@ enum {
 /* What another catalogue has of a version. */
 struct later {
     struct buf attrs;
-    bool is_current, has_other_tags;
+    bool is_current;
+    bool differs; /* in its tags, or in its bytes, as after a reseal */
 };
 
 struct work {
-    const struct access_readers *readers;
     struct survivor made, source, heir; /* one partition of each */
     bool has_source, has_heir;
     uint64_t source_as_of_ms;
-    struct tally changed, closed, exposed;
+    struct tally changed, closed, returned;
     struct err *err;
 };
 
@@ -75,8 +76,9 @@ static bool find(struct meta_db *db, sqlite3_stmt *row, struct later *out)
     " AND seq = ?3 AND modified = ?4"
     struct query q = sql_open(
         db, nullptr,
-        SQL("SELECT attrs, true, tags FROM version" SAME_VERSION
-            " UNION ALL SELECT attrs, false, tags FROM history" SAME_VERSION,
+        SQL("SELECT attrs, true, tags, etag FROM version" SAME_VERSION
+            " UNION ALL SELECT attrs, false, tags, etag FROM "
+            "history" SAME_VERSION,
             TEXT(column_bytes(row, BUCKET_NAME)), BLOB(column_bytes(row, KEY)),
             U64(column_u64(row, SEQ)), U64(column_u64(row, MODIFIED))));
     const bool found = query_next(&q);
@@ -84,8 +86,9 @@ static bool find(struct meta_db *db, sqlite3_stmt *row, struct later *out)
     if (found) {
         column_append(q.row, 0, &out->attrs);
         out->is_current = column_u64(q.row, 1) != 0;
-        out->has_other_tags =
-            !bytes_same(column_bytes(q.row, 2), column_bytes(row, TAGS));
+        out->differs =
+            !bytes_same(column_bytes(q.row, 2), column_bytes(row, TAGS)) ||
+            !bytes_same(column_bytes(q.row, 3), column_bytes(row, ETAG));
     }
     query_close(&q);
     return found;
@@ -147,53 +150,15 @@ static void add_path(struct tally *t, sqlite3_stmt *row)
     free(path);
 }
 
-static int compare_names(const void *name, const void *listed)
-{
-    return strcmp(name, *(char *const *)listed);
-}
-
-static bool has_other_readers(const struct access_readers *r,
-                              const char *bucket)
-{
-    return r->differ_everywhere ||
-           (r->bucket_count > 0 &&
-            bsearch(bucket, r->buckets, r->bucket_count, sizeof *r->buckets,
-                    compare_names) != nullptr);
-}
-
-/* @now is null if the source lacks the version, whose last tags are then
- * unknown, and whose ACL becomes private. */
-static bool has_own_readers(const struct access_readers *r, sqlite3_stmt *row,
-                            const struct later *now)
-{
-    struct command_bytes rest;
-
-    if (now == nullptr) {
-        return r->go_by_tags;
-    }
-    const struct command_bytes acl = split(bytes_of_buf(&now->attrs), &rest);
-    return access_is_public_acl(acl) ||
-           !bytes_same(acl, split(column_bytes(row, ATTRS), &rest));
-}
-
 /* @now is null if the source lacks the version. A version also returns if the
- * source has it only behind a later one. */
-static bool is_exposed(struct work *w, sqlite3_stmt *row,
-                       const struct later *now)
+ * source has it only behind a later one, or in another form. */
+static bool returns(struct work *w, sqlite3_stmt *row, const struct later *now)
 {
     const uint64_t flags = column_u64(row, FLAGS);
-    const bool returns = now == nullptr ||
-                         (column_u64(row, IS_CURRENT) != 0 && !now->is_current);
+    const bool stays = now != nullptr && !now->differs &&
+                       (now->is_current || column_u64(row, IS_CURRENT) == 0);
 
-    if (now != nullptr && now->has_other_tags && w->readers->go_by_tags) {
-        return true;
-    }
-    if (!returns || (flags & VERSION_IS_MARKER) != 0) {
-        return false;
-    }
-    const char *bucket = (const char *)sqlite3_column_text(row, BUCKET_NAME);
-    if (!has_other_readers(w->readers, bucket) &&
-        !has_own_readers(w->readers, row, now)) {
+    if (stays || (flags & VERSION_IS_MARKER) != 0) {
         return false;
     }
     const struct ledger_id id = ledger_id_of_version(
@@ -212,8 +177,8 @@ static int settle(struct work *w, sqlite3_stmt *row)
     int rc = 0;
 
     const bool is_in_source = w->has_source && find(&w->source.db, row, &later);
-    if (is_exposed(w, row, is_in_source ? &later : nullptr)) {
-        add_path(&w->exposed, row);
+    if (returns(w, row, is_in_source ? &later : nullptr)) {
+        add_path(&w->returned, row);
     }
     const bool is_known =
         is_in_source ||
@@ -241,9 +206,10 @@ static int settle(struct work *w, sqlite3_stmt *row)
 
 static int settle_all(struct work *w)
 {
-#define VERSIONS(table, is_current)                                     \
-    "SELECT b.name, bucket, key, seq, modified, attrs, tags, v.flags, " \
-    "v.name, " is_current " FROM " table " v JOIN bucket b ON b.id = v.bucket"
+#define VERSIONS(table, is_current)                                  \
+    "SELECT b.name, bucket, key, seq, modified, attrs, tags, etag, " \
+    "v.flags, v.name, " is_current " FROM " table                    \
+    " v JOIN bucket b ON b.id = v.bucket"
     /* SQLite may show a changed row again, which then has nothing to change. */
     struct query q =
         sql_open(&w->made.db, w->err,
@@ -282,12 +248,10 @@ static int take_partition(struct work *w, const struct access_source *source,
 }
 
 int access_versions_take(const struct access_source *source, const char *made,
-                         unsigned partitions, struct access_readers *readers,
+                         unsigned partitions, bool *has_returning,
                          struct buf *report, struct err *err)
 {
-    struct work w = {.readers = readers,
-                     .exposed.names_max = TALLY_NAMES_OF_ACCESS,
-                     .err = err};
+    struct work w = {.returned.names_max = TALLY_NAMES_OF_ACCESS, .err = err};
     int rc = 0;
 
     CHECK(source->dir != nullptr);
@@ -297,17 +261,15 @@ int access_versions_take(const struct access_source *source, const char *made,
     }
     tally_print(&w.changed, "Versions that keep a later ACL", report);
     tally_print(&w.closed, "Versions that come back private", report);
-    tally_print(&w.exposed,
-                "Versions that return, and may be readable by the public or by "
-                "new readers",
+    tally_print(&w.returned, "Versions that return, or get earlier tags back",
                 report);
-    readers->get_versions = w.exposed.count > 0;
-    if (readers->get_versions) {
+    *has_returning = w.returned.count > 0;
+    if (*has_returning) {
         buf_str(report,
                 "So only root is admitted until you resume. Before that, move "
                 "or delete those versions that must stay private.\n");
     }
-    tally_free(&w.exposed);
+    tally_free(&w.returned);
     tally_free(&w.changed);
     tally_free(&w.closed);
     return rc;

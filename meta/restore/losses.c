@@ -204,8 +204,7 @@ static const struct loss_kind kinds[] = {
                                      " k WHERE kind BETWEEN 3 AND 6"  \
                                      " ORDER BY name, kind"
 
-/* These can change who may read an object in any bucket. */
-static const struct loss_kind reader_kinds[] = {
+static const struct loss_kind access_kinds[] = {
     DIFFERING("users, roles and policies",
               "user LEFT JOIN account_terms USING (name)",
               "name NOT GLOB '*/provider:*'", "name", "name",
@@ -222,9 +221,6 @@ static const struct loss_kind reader_kinds[] = {
               " hex(fingerprint)"),
     DIFFERING("groups of devices", "device_group", "true", "name", "name",
               "hex(defaults), hex(policy), hex(code), uses"),
-};
-
-static const struct loss_kind access_kinds[] = {
     DIFFERING("access keys", "access_key LEFT JOIN key_terms USING (id)",
               "true", "id", "id", "user, hex(terms)"),
     CHANGED("access keys whose secret was changed, or only encrypted anew",
@@ -404,14 +400,15 @@ static void print_sum(const char *what, const struct tally *t, struct buf *out)
     tally_print(t, what, out);
 }
 
-static int compare(const struct loss_kind *list, size_t count,
-                   struct meta_db *newer, struct meta_db *backup,
-                   struct buf *out, struct err *err)
+int losses_compare_access(struct meta_db *newer, struct meta_db *backup,
+                          struct buf *out, struct err *err)
 {
+    constexpr size_t count = sizeof access_kinds / sizeof access_kinds[0];
     int rc = 0;
 
+    stage_begin("comparing the access");
     for (size_t i = 0; i < count && rc == 0; i++) {
-        const struct loss_kind *k = &list[i];
+        const struct loss_kind *k = &access_kinds[i];
         struct tally tally = {.names_max = TALLY_NAMES_OF_ACCESS};
         rc = survivor_join(k->rows == OF_NEWER ? newer : backup, k->select,
                            k->rows == OF_NEWER ? backup : newer, k->probe,
@@ -420,23 +417,6 @@ static int compare(const struct loss_kind *list, size_t count,
         tally_free(&tally);
     }
     return rc;
-}
-
-int losses_compare_access(struct meta_db *newer, struct meta_db *backup,
-                          struct buf *out, bool *has_other_readers,
-                          struct err *err)
-{
-    const size_t before = out->len;
-
-    stage_begin("comparing the access");
-    const int rc =
-        compare(reader_kinds, sizeof reader_kinds / sizeof reader_kinds[0],
-                newer, backup, out, err);
-    *has_other_readers = out->len > before;
-    return rc == 0 ? compare(access_kinds,
-                             sizeof access_kinds / sizeof access_kinds[0],
-                             newer, backup, out, err)
-                   : rc;
 }
 
 bool losses_print(const struct losses *l, struct buf *out)

@@ -43,11 +43,9 @@ bool losses_print(const struct losses *l, struct buf *out);
 void losses_free(struct losses *l);
 
 /* Appends an indented line for each way in which the access of two first
- * partitions differs. *@has_other_readers tells whether users, groups,
- * providers or devices do. */
+ * partitions differs. */
 int losses_compare_access(struct meta_db *newer, struct meta_db *backup,
-                          struct buf *out, bool *has_other_readers,
-                          struct err *err);
+                          struct buf *out, struct err *err);
 /* Returns true if the ledger of @newer is known to have the version @id. */
 [[nodiscard]] bool losses_was_erased(struct meta_db *newer,
                                      struct ledger_id id);

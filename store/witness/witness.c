@@ -54,6 +54,7 @@ struct witness {
     atomic_bool waits;    /* the job wants to be woken by the next change */
     unsigned busy_rounds; /* only the job uses it */
     atomic_bool rolled_back;
+    atomic_bool has_undone; /* a restore was undone, and changes with it */
     atomic_bool
         recorded; /* the catalogue has every doubt that the drives raise */
     pthread_mutex_t mutex; /* guards all below */
@@ -248,15 +249,19 @@ static void show(struct witness *w)
     struct doubt_drive drives[DRIVES_MAX];
     size_t count = drives_count(w->store->drives);
     struct meta_doubts doubts = {0};
+    const unsigned partitions = meta_partitions(w->store->meta);
+    bool has_undone = false;
 
     for (size_t i = 0; i < count; i++) {
         const struct seen_drive *d = &w->drives[i];
+        has_undone |= marks_undone_era(&d->marks, w->now, partitions) != 0;
         drives[i] = (struct doubt_drive){
             .id = drives_id(w->store->drives, i),
             .ahead = w->mirror_ahead || marks_evidence(&d->marks) != 0,
             .kept_shards = d->kept_shards,
             .kept_bytes = d->kept_bytes};
     }
+    atomic_store(&w->has_undone, has_undone);
     if (meta_doubts_get(w->store->meta, false, &doubts, NULL) == 0) {
         doubt_alarms_show(&doubts, drives, count, atomic_load(&w->rolled_back));
     }
@@ -336,7 +341,7 @@ int witness_begin(struct witness *w, bool mirror_ahead, struct err *err)
 
 int witness_admit_others(struct witness *w, struct err *err)
 {
-    if (witness_refuses_changes(w)) {
+    if (witness_refuses_changes(w) || atomic_load(&w->has_undone)) {
         return err_set(err, ERR_UNAVAILABLE,
                        "the store admits only root, because its catalogue is "
                        "older than its drives; godwit status says what to do");

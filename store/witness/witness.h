@@ -34,7 +34,8 @@ int witness_begin(struct witness *w, bool mirror_ahead, struct err *err);
 bool witness_permits(struct witness *w, struct err *why);
 /* Returns true if changes are refused because the catalogue was rolled back. */
 bool witness_refuses_changes(struct witness *w);
-/* As access_admit_others, but a rollback also admits only root. */
+/* As access_admit_others, but a rollback also admits only root. So does the
+ * undoing of a restore that had taken changes, until the operator resumes. */
 [[nodiscard]] int witness_admit_others(struct witness *w, struct err *err);
 /* Brings the marks and the alarms up to date now. */
 void witness_look(struct witness *w);

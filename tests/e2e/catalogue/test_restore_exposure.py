@@ -1,27 +1,38 @@
 """Goal: a restore gives no data to a reader or a store that the operator has not accepted.
 
-Method: one object returns, after one change of access; and one outlet of each kind is cut off.
+Method: an object returns in each way, and one outlet of each kind is cut off.
 """
 import contextlib
 import json
+import urllib.error
+import urllib.request
 
 import pytest
+import urllib3
 
 from rig.access.revoking import add_user, answer, iam, keys_of
 from rig.remotes.link_ends import Ends, restore
 from rig.server import run_godwit
 
 HELD = "ServiceUnavailable"
-IS_SHARED = {"StringEquals": {"s3:ExistingObjectTag/shared": "yes"}}
 
 
-def reading(resource, **more):
+def reading(resource):
     return json.dumps({"Version": "2012-10-17", "Statement": {
-        "Effect": "Allow", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{resource}", **more}})
+        "Effect": "Allow", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{resource}"}})
 
 
-def allow_reading(s, name, resource, **more):
-    iam(s).put_user_policy(UserName=name, PolicyName="p", PolicyDocument=reading(resource, **more))
+def allow_reading(s, name, resource):
+    iam(s).put_user_policy(UserName=name, PolicyName="p", PolicyDocument=reading(resource))
+
+
+def status_of(request):
+    try:
+        with urllib.request.urlopen(request) as reply:
+            return reply.status
+    except urllib.error.HTTPError as error:
+        with error:
+            return error.status
 
 
 def back_up(s, path):
@@ -30,12 +41,12 @@ def back_up(s, path):
 
 
 def restore_and_start(s, path):
-    """Returns the report's line on exposed versions, from its count on."""
+    """Returns the report's line on the versions that return, from its count on."""
     s.stop()
     done = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(path), "--force")
     assert done.returncode == 0, done
     s.start()
-    return done.stdout.partition("by new readers: ")[2].partition("\n")[0]
+    return done.stdout.partition("or get earlier tags back: ")[2].partition("\n")[0]
 
 
 def test_the_heir_of_a_name_does_not_get_the_objects_that_return(make_server, tmp_path):
@@ -61,99 +72,86 @@ def test_the_heir_of_a_name_does_not_get_the_objects_that_return(make_server, tm
     assert answer(s, keys_of("bob"), bucket="bkt/ann/own") == "OK"
 
 
-def test_no_version_returns_to_the_public_unseen(make_server, tmp_path):
-    s = make_server("--partitions", "2")
-    s3, names = s.client(), ("always", "hidden", "opened", "private")
-    for name in names:
-        s3.create_bucket(Bucket=name)
-        if name == "hidden":
-            s.cli("bucket", "set", name, "--versioning", "on")
-        for key in "gone", "stays":
-            s3.put_object(Bucket=name, Key=key)
-    s3.put_object(Bucket="always", Key="erased")
-    s.cli("bucket", "set", "always", "--public-read", "on")
-    backup = back_up(s, tmp_path / "backup")
-    s.cli("erase", "s3://always/erased", "--wait")
-    for name in names:
-        s3.delete_object(Bucket=name, Key="gone")
-    for name in "hidden", "opened":
-        s.cli("bucket", "set", name, "--public-read", "on")
-    line = restore_and_start(s, backup)
-    assert [s.raw().request("GET", name, "gone", sign=False).status for name in names] == [503] * len(names)
-    assert sorted(line.removeprefix("3 (").removesuffix(")").split(", ")) == ["always/gone", "hidden/gone", "opened/gone"]
-
-
-def test_no_acl_gives_a_hidden_version_back_unseen(make_server, tmp_path):
+def test_a_later_key_or_presigned_url_gets_no_version_that_returns(make_server, tmp_path):
     s = make_server()
     s3 = s.client()
-    s3.create_bucket(Bucket="bkt", ObjectOwnership="ObjectWriter")
-    s.cli("bucket", "set", "bkt", "--versioning", "on")
-    for key, acl in ("deleted", "public-read"), ("overwritten", "public-read"), ("private", "private"):
-        s3.put_object(Bucket="bkt", Key=key, ACL=acl)
+    s3.create_bucket(Bucket="bkt")
+    for key in "shared/misplaced", "report":
+        s3.put_object(Bucket="bkt", Key=key, Body=b"secret")
     backup = back_up(s, tmp_path / "backup")
-    s3.put_object(Bucket="bkt", Key="overwritten")
-    for key in "deleted", "private":
-        s3.delete_object(Bucket="bkt", Key=key)
-    line = restore_and_start(s, backup)
-    assert (s.raw().request("GET", "bkt", "deleted", sign=False).status, line) == (503, "2 (bkt/deleted, bkt/overwritten)")
+    s3.delete_object(Bucket="bkt", Key="shared/misplaced")
+    s3.put_object(Bucket="bkt", Key="report", Body=b"redacted")
+    (tmp_path / "policy").write_text(reading("bkt/shared/*"))
+    key, secret = keys_of("guest")
+    s.cli("key", "add", "root", "--policy", str(tmp_path / "policy"), "--access-key", key, "--secret-key", secret)
+    url = s3.generate_presigned_url("get_object", {"Bucket": "bkt", "Key": "report"})
+    restore_and_start(s, backup)
+    assert (answer(s, keys_of("guest"), bucket="bkt/shared/misplaced"), status_of(url)) == (HELD, 503)
+    s.cli("catalogue", "resume", "--yes")
+    assert (answer(s, keys_of("guest"), bucket="bkt/shared/misplaced"), status_of(url)) == ("OK", 200)
 
 
-def test_nothing_shows_who_was_barred_from_a_bucket_that_is_gone(make_server, tmp_path):
+def test_what_root_has_signed_for_others_waits_too(make_server, tmp_path):
     s = make_server()
     s3 = s.client()
     s3.create_bucket(Bucket="bkt")
     s3.put_object(Bucket="bkt", Key="k")
+    backup = back_up(s, tmp_path / "backup")
+    s3.delete_object(Bucket="bkt", Key="k")
+    requests = [s.client(signature=version).generate_presigned_url("get_object", {"Bucket": "bkt", "Key": "k"})
+                for version in ("s3v4", "s3")]
+    form = s3.generate_presigned_post("bkt", "upload")
+    body, kind = urllib3.encode_multipart_formdata(form["fields"] | {"file": ("name", b"text")})
+    requests.append(urllib.request.Request(form["url"], body, {"Content-Type": kind}))
+    restore_and_start(s, backup)
+    assert [status_of(request) for request in requests] == [503] * 3
+    assert answer(s, s.credentials, bucket="bkt/k") == "OK"
+    s.cli("catalogue", "resume", "--yes")
+    assert [status_of(request) for request in requests] == [200, 200, 204]
+
+
+def test_every_way_to_return_is_named_and_makes_others_wait(make_server, tmp_path):
+    s = make_server("--partitions", "2")
+    s3 = s.client()
+    old, new = (s.cli("identity", "add", "--output", f"{tmp_path}/{name}").stdout.decode().strip() for name in ("old", "new"))
+    (tmp_path / "text").write_text("secret")
+    sealed = s.cli("seal", f"{tmp_path}/text", "--output", "-", "-r", old).stdout
+    for name in "bkt", "gone", "versioned":
+        s3.create_bucket(Bucket=name)
+    s.cli("bucket", "set", "versioned", "--versioning", "on")
+    returning = ["bkt/deleted", "bkt/overwritten", "bkt/resealed", "bkt/untagged", "gone/k", "versioned/deleted",
+                 "versioned/overwritten"]
+    for path in *returning, "bkt/erased", "bkt/stays":
+        bucket, key = path.split("/")
+        s3.put_object(Bucket=bucket, Key=key, Body=sealed, Tagging="shared=yes")
     add_user(s, "/ann")
     backup = back_up(s, tmp_path / "backup")
-    s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": {
-        "Effect": "Deny", "Principal": {"AWS": iam(s).get_user(UserName="ann")["User"]["Arn"]},
-        "Action": "s3:GetObject", "Resource": "arn:aws:s3:::bkt/*"}}))
-    s3.delete_object(Bucket="bkt", Key="k")
-    s3.delete_bucket(Bucket="bkt")
+    s.cli("erase", "s3://bkt/erased", "--wait")
+    for name in "bkt", "versioned":
+        s3.delete_object(Bucket=name, Key="deleted")
+        s3.put_object(Bucket=name, Key="overwritten")
+    s.cli("reseal", "s3://bkt/resealed", "--identity", f"{tmp_path}/old", "--identity", f"{tmp_path}/new", "-r", new)
+    s3.delete_object_tagging(Bucket="bkt", Key="untagged")
+    s3.delete_object(Bucket="gone", Key="k")
+    s3.delete_bucket(Bucket="gone")
     line = restore_and_start(s, backup)
-    assert (answer(s, keys_of("ann"), bucket="bkt/k"), line) == (HELD, "1 (bkt/k)")
+    assert answer(s, keys_of("ann"), bucket="bkt/resealed") == HELD
+    assert sorted(line.removeprefix("7 (").removesuffix(")").split(", ")) == returning
 
 
-def test_the_policy_of_a_key_may_go_by_tags_and_a_deleted_version_has_lost_them(make_server, tmp_path):
+def test_nobody_waits_if_no_version_returns(make_server, tmp_path):
     s = make_server()
     s3 = s.client()
     s3.create_bucket(Bucket="bkt")
-    for key in "deleted", "untagged":
-        s3.put_object(Bucket="bkt", Key=key, Tagging="shared=yes")
-    add_user(s, "/ann")
-    (tmp_path / "policy").write_text(reading("bkt/*", Condition=IS_SHARED))
-    key, secret = keys_of("guest")
-    s.cli("key", "add", "/ann", "--policy", str(tmp_path / "policy"), "--access-key", key, "--secret-key", secret)
+    for key in "k", "erased":
+        s3.put_object(Bucket="bkt", Key=key)
     backup = back_up(s, tmp_path / "backup")
-    for key in "deleted", "untagged":
-        s3.delete_object_tagging(Bucket="bkt", Key=key)
-    s3.delete_object(Bucket="bkt", Key="deleted")
-    line = restore_and_start(s, backup)
-    assert (answer(s, keys_of("guest"), bucket="bkt/deleted"), line) == (HELD, "2 (bkt/deleted, bkt/untagged)")
-
-
-def test_nobody_waits_unless_a_version_may_get_other_readers(make_server, tmp_path):
-    s = make_server()
-    s3 = s.client()
-    for name in "bkt", "site":
-        s3.create_bucket(Bucket=name)
-        s3.put_object(Bucket=name, Key="k", Tagging="shared=yes")
-    s.cli("bucket", "set", "site", "--public-read", "on")
+    s.cli("erase", "s3://bkt/erased", "--wait")
+    s3.put_object(Bucket="bkt", Key="later")
+    s.cli("bucket", "set", "bkt", "--public-read", "on")
     add_user(s, "/ann")
-    backup = back_up(s, tmp_path / "first")
-    s3.delete_object(Bucket="bkt", Key="k")
-    s3.delete_object_tagging(Bucket="site", Key="k")
-    s.cli("key", "add", "/ann")
     line = restore_and_start(s, backup)
     assert (answer(s, keys_of("ann"), bucket="bkt/k"), line) == ("OK", "")
-
-    # A tag that a policy asks for is a grant.
-    add_user(s, "/guest", granted=False)
-    allow_reading(s, "guest", "bkt/*", Condition=IS_SHARED)
-    backup = back_up(s, tmp_path / "second")
-    s.client().delete_object_tagging(Bucket="bkt", Key="k")
-    line = restore_and_start(s, backup)
-    assert (answer(s, keys_of("guest"), bucket="bkt/k"), line) == (HELD, "1 (bkt/k)")
 
 
 @pytest.mark.parametrize("partitions", ["1", "2"])

@@ -18,7 +18,7 @@ from rig.remotes.link_ends import restore
 from rig.server import run_godwit
 from rig.storage.hung_disk import build_library
 from rig.storage.mirrored import Mirrored
-from rig.storage.mistakes import asides
+from rig.storage.mistakes import asides, let_jobs_run, undo_restore
 from rig.util import eventually, preload
 
 DENY = json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]})
@@ -217,6 +217,35 @@ def test_a_restore_that_was_undone_hides_no_later_withdrawal(make_server, tmp_pa
     restore_only(s, tmp_path / "backup")
     s.start()
     assert {name: answer(s, keys_of(name)) for name in expected} == expected
+
+
+@pytest.mark.parametrize("restores_again", [False, True])
+def test_only_root_is_admitted_after_an_undo_that_loses_changes(make_server, tmp_path, restores_again):
+    def undo():
+        s.stop()
+        undo_restore(s.data)
+        s.start()
+
+    s = make_server()
+    s.client().create_bucket(Bucket="bkt")
+    for name in "/ann", "/intruder":
+        add_user(s, name)
+    backup = back_up(s, tmp_path / "backup")
+    restore_only(s, backup)
+    let_jobs_run(s.start())
+    undo()
+    assert answer(s, keys_of("/ann")) == "OK"
+
+    restore_only(s, backup)
+    s.start().cli("key", "rm", "INTRUDER")
+    undo()
+    if restores_again:
+        restore_only(s, backup)
+        s.start()
+    assert answer(s, keys_of("/intruder")) == HELD
+    s.cli("key", "rm", "INTRUDER")
+    s.cli("catalogue", "resume", "--yes")
+    assert [answer(s, keys_of(name)) for name in ("/ann", "/intruder")] == ["OK", GONE]
 
 
 @pytest.mark.parametrize("partitions", ["1", "2"])

@@ -128,8 +128,7 @@ static bool is_reported(struct pair *p)
     bool any;
 
     if (losses_add(&losses, 0, &p->newer, &p->backup, &err) != 0 ||
-        losses_compare_access(&p->newer, &p->backup, &report, &(bool){},
-                              &err) != 0) {
+        losses_compare_access(&p->newer, &p->backup, &report, &err) != 0) {
         fail_msg("%s", err.text);
     }
     any = losses_print(&losses, &report) || report.len > 0;
