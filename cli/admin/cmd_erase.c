@@ -11,7 +11,6 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/number.h"
-#include "base/s3/key_scope.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "cli/admin/erase_copies.h"
@@ -120,9 +119,6 @@ static int check_asked(const struct options *o, const struct cli_target *t,
         return err_set(err, ERR_BAD_INPUT,
                        "--pattern cannot match sealed names; erase each folder "
                        "with --recursive");
-    }
-    if (o->pattern && key_pattern_validate(t->key, err) != 0) {
-        return err_wrap(err, ERR_BAD_INPUT, "--pattern");
     }
     if ((o->subject != NULL || o->device != NULL) && t->key[0] != '\0') {
         return err_set(err, ERR_BAD_INPUT,

@@ -194,10 +194,7 @@ static int reach(struct store *store, const struct site *site, const char *ca,
     struct s3_client *client = NULL;
     int rc = site_connect_as_itself(store, site, ca, &client, err);
 
-    if (rc == 0) {
-        rc = expect_site(client, site, err);
-    }
-    if (rc == 0) {
+    if (rc == 0 && expect_site(client, site, err) == 0) {
         rc = site_patterns_validate_peer(store, client, site->url, err);
         s3_client_free(client);
         return rc;
@@ -640,12 +637,8 @@ static int plan(struct joining *j, struct err *err)
         rc = site_rules_join(&j->here, j->client, &j->there, err);
     }
     if (rc == 0) {
-        rc =
-            site_patterns_validate_peer(j->store, j->client, j->asked.url, err);
-    }
-    if (rc == 0) {
-        rc =
-            site_patterns_validate_others(j->store, &j->there, j->cluster, err);
+        rc = site_patterns_validate_join(j->store, j->client, j->asked.url,
+                                         &j->there, j->cluster, err);
     }
     site_rules_note_sharing(&j->first);
     site_own_cluster(j->store, own);

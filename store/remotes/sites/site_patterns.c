@@ -108,13 +108,16 @@ static int ask_as_itself(struct store *store, const struct site_items *there,
     return rc;
 }
 
-int site_patterns_validate_others(struct store *store,
-                                  const struct site_items *there,
-                                  const char *asked, struct err *err)
+int site_patterns_validate_join(struct store *store, struct s3_client *client,
+                                const char *url, const struct site_items *there,
+                                const char *asked, struct err *err)
 {
     bool found = false;
     int rc = find_patterns(store, &found, err);
 
+    if (rc == 0 && found) {
+        rc = ask(client, url, err);
+    }
     for (size_t i = 0; found && rc == 0 && i < there->count; i++) {
         struct site site;
 

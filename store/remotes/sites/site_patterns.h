@@ -26,11 +26,10 @@ struct store;
 [[nodiscard]] int site_patterns_validate_peer(struct store *store,
                                               struct s3_client *client,
                                               const char *url, struct err *err);
-/* Does so for the members of the group whose items are @there, except for the
- * cluster with the id @asked. */
-[[nodiscard]] int site_patterns_validate_others(struct store *store,
-                                                const struct site_items *there,
-                                                const char *asked,
-                                                struct err *err);
+/* Does so for that cluster, whose id is @asked, and for the other members of
+ * its group, whose items are @there. */
+[[nodiscard]] int site_patterns_validate_join(
+    struct store *store, struct s3_client *client, const char *url,
+    const struct site_items *there, const char *asked, struct err *err);
 
 #endif
