@@ -97,7 +97,8 @@ const one = (g, now, offers) => ({ title: g.name, content: [
   !g.defaults.names && button("Add devices", () => code(g.name), "primary")),
   div("tiles",
     card("Devices", big(count(g.devices)),
-      facts([["Overdue", count(g.overdue)], ["Not delivered yet", size(g.backlog_bytes)]], "counts"),
+      facts([["Overdue", count(g.overdue)], g.changing_hands > 0 && ["Changing hands", count(g.changing_hands)],
+        ["Not delivered yet", size(g.backlog_bytes)]], "counts"),
       h("a", { href: pageOf("device-search", `group:${g.name}`) }, "Show the devices")),
     card("New devices", facts([
       ["Write to", `${g.defaults.bucket}/${g.defaults.prefix}DEVICE/`],
@@ -124,10 +125,11 @@ export async function show([name], signal) {
     head("Devices", may("AdminDeviceGroupPut") && button("Create a group", create, "primary")),
     tabs("Groups"),
     groups.length > 0 ? filtered("Groups", [["Group"], ["Devices", "number"],
-      ["Overdue", "number"], ["Backlog", "number"], ["Writes to", "long"]],
+      ["Overdue", "number"], ["Changing hands", "number"], ["Backlog", "number"], ["Writes to", "long"]],
     groups.map((g) => ({ name: g.name, cells: [
       h("a", { class: "main", href: pageOf("device-groups", g.name) }, g.name), count(g.devices),
-      count(g.overdue), size(g.backlog_bytes), `${g.defaults.bucket}/${g.defaults.prefix}`] })))
+      count(g.overdue), count(g.changing_hands ?? 0), size(g.backlog_bytes),
+      `${g.defaults.bucket}/${g.defaults.prefix}`] })))
       : empty("No groups yet", para("The devices of a group share their settings, ",
         "an enrolment code and a policy."))] };
 }

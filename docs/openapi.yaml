@@ -2175,7 +2175,7 @@ paths:
                     items:
                       type: object
                       required: [name, defaults, policy, code_expires_ms, code_uses, devices, overdue,
-                                 source_down, updating, update_failed,
+                                 source_down, updating, update_failed, changing_hands,
                                  backlog_objects, backlog_bytes, delivered_objects, shed_objects,
                                  rejected_objects, damaged_objects, data_month_bytes]
     post:

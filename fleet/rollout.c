@@ -9,6 +9,7 @@
 #include "base/json/json_write.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "fleet/handover.h"
 #include "fleet/obedience.h"
 
 constexpr uint64_t NO_CHANCE = 3; /* devices that count against a rollout */
@@ -343,6 +344,13 @@ struct rollout_standing rollout_standing_of(const struct rollout *r,
                                             const struct rollout_device *d,
                                             uint64_t now_ms)
 {
+    /* Until then it takes updates, but nothing else from its new group. */
+    if (r->kind != ROLLOUT_UPDATE &&
+        handover_is_unconfirmed(handover_state_of(
+            d->settings, json_u64_or(d->settings, "handover.number", 0),
+            d->report))) {
+        return standing(ROLLOUT_WAITING, "it is changing hands");
+    }
     if (d->report == nullptr) {
         return standing(ROLLOUT_SILENT, "it has not reported yet");
     }

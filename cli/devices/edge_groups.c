@@ -407,8 +407,10 @@ static void print_groups(const struct json_node *json)
     ANSWER_EACH (g, json, "groups") {
         bool valid =
             answer_u64(g, "code_expires_ms") > answer_u64(json, "now_ms");
-        table_row(columns, g,
-                  STRINGS(DECIMAL(valid ? answer_u64(g, "code_uses") : 0)));
+        table_cells(columns, g,
+                    STRINGS(DECIMAL(valid ? answer_u64(g, "code_uses") : 0)));
+        answer_print_set(g, "  {changing_hands?:n} changing hands");
+        putchar('\n');
     }
 }
 

@@ -9,13 +9,14 @@
 #include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "fleet/habit.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_terms.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
 #include "store/options.h"
 #include "store/store.h"
 
-#define LAST_FLAG FLEET_UPDATE_FAILED
+#define LAST_FLAG FLEET_CHANGING_HANDS
 /* Anybody may ask for metrics, and computing them reads every device. */
 #define METRICS_FRESH_MS 5000
 constexpr uint64_t METRICS_DEVICES_MAX = 100'000; /* as for --device-metrics */
@@ -29,6 +30,7 @@ static const struct {
     {"updating", NULL,
      "Devices that are downloading an update or running one on trial."},
     {"update_failed", NULL, "Devices that refused or rolled back an update."},
+    {"changing_hands", NULL, "Devices that have not confirmed their handover."},
 #define X(name, field, help) {#name, field, help},
     FLEET_FIGURES(X)
 #undef X
@@ -78,6 +80,9 @@ static void read_flags(const struct meta_device *d,
     out[FLEET_UPDATING] =
         strcmp(update, "downloading") == 0 || strcmp(update, "trial") == 0;
     out[FLEET_UPDATE_FAILED] = strcmp(update, "failed") == 0;
+    out[FLEET_CHANGING_HANDS] =
+        d->state == META_DEVICE_ENROLLED &&
+        handover_is_unconfirmed(device_handover_state(d));
 }
 
 static void read_figures(const struct meta_device *d, uint64_t now_ms,

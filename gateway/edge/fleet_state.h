@@ -35,6 +35,7 @@ enum fleet_figure {
     FLEET_SOURCE_DOWN,
     FLEET_UPDATING,
     FLEET_UPDATE_FAILED,
+    FLEET_CHANGING_HANDS,
 #define X(name, field, help) FLEET_##name,
     FLEET_FIGURES(X)
 #undef X
@@ -59,10 +60,10 @@ void fleet_groups_free(struct fleet_group *groups, size_t count);
 const struct fleet_group *fleet_group_find(const struct fleet_group *groups,
                                            size_t count, const char *name);
 
-/* Appends godwit_devices_overdue, _source_down, _updating and _update_failed
- * and, with
- * --device-metrics, the metrics of groups and devices. They come from the local
- * copy of the catalogue, and are up to 5 seconds old. */
+/* Appends godwit_devices_overdue, _source_down, _updating, _update_failed and
+ * _changing_hands and, with --device-metrics, the metrics of groups and
+ * devices. They come from the local copy of the catalogue, and are up to 5
+ * seconds old. */
 void fleet_metrics(struct store *store, struct buf *out);
 /* Appends the present metrics of the groups for which @shows is true, and of
  * their devices. It is asked with "" for the devices without a group. */

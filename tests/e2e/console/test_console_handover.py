@@ -29,6 +29,8 @@ def test_the_pages_show_a_handover(tmp_path):
             page.find("nav#menu")
             page.go("#/devices")
             page.sees("changing hands")
+            page.go("#/device-groups/buyer")
+            page.sees("Changing hands")
             after(handover_serial=0, handover_refused=serial, handover_reason="<b>no key")
             page.sees("order refused")
             page.sees("The device says: <b>no key")
