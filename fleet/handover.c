@@ -87,13 +87,30 @@ enum handover_state handover_state_of(const struct json_node *settings,
                : HANDOVER_CHANGING;
 }
 
+static bool has_no_backlog(const struct json_node *settings, uint64_t number,
+                           const struct json_node *report)
+{
+    return handover_state_of(settings, number, report) == HANDOVER_DONE &&
+           json_u64_or(report, "former_backlog", 1) == 0;
+}
+
+bool handover_drains(const struct json_node *settings, uint64_t number,
+                     const struct json_node *report)
+{
+    JSON_EACH (place, handover_of(settings, number), "former") {
+        if (!json_is_true(place, "drained")) {
+            return has_no_backlog(settings, number, report);
+        }
+    }
+    return false;
+}
+
 bool handover_is_over(const struct json_node *settings, uint64_t number,
                       const struct json_node *report)
 {
     if (handover_of(settings, number) == nullptr) {
         return json_at(settings, "handover") != nullptr;
     }
-    return handover_state_of(settings, number, report) == HANDOVER_DONE &&
-           json_u64_or(report, "former_backlog", 1) == 0 &&
+    return has_no_backlog(settings, number, report) &&
            json_u64_or(report, "former_recordings", 1) == 0;
 }

@@ -14,12 +14,13 @@
  *
  *     "handover":{"number":N,"serial":N,"order":TEXT,"signature":HEX,
  *                 "former":[{"bucket":...,"prefix":...,"write_only":...,
- *                            "keeps":...}]}
+ *                            "keeps":...,"drained":...}]}
  *
  * It counts only while the device has that number. The device may write to the
- * former places, and their erasures reach it. The store removes the member when
- * the device reports that it has carried out the order, and holds nothing from
- * before it (docs/internals/WIRE.md).
+ * former places, and their erasures reach it. Once it has reported that their
+ * backlog is delivered, they are "drained" for good, and it may only add kept
+ * recordings to them. The store removes the member when the device reports that
+ * it holds nothing from before the order (docs/internals/WIRE.md).
  *
  * Pure functions. Threads: any.
  */
@@ -70,6 +71,10 @@ enum handover_state : uint8_t {
 [[nodiscard]] enum handover_state handover_state_of(
     const struct json_node *settings, uint64_t number,
     const struct json_node *report);
+/* Returns true if @report drains a former place that is not drained yet. */
+[[nodiscard]] bool handover_drains(const struct json_node *settings,
+                                   uint64_t number,
+                                   const struct json_node *report);
 /* Returns true if the settings have a member "handover" that is needed no more.
  */
 [[nodiscard]] bool handover_is_over(const struct json_node *settings,

@@ -7,18 +7,21 @@
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/number.h"
+#include "fleet/agent_needs.h"
 #include "fleet/key_id.h"
 #include "fleet/parcel.h"
 #include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/sealed/edge_open.h"
+#include "meta/meta.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
+
+#define FIRST_AGENT "0.9.0" /* that takes orders */
 
 /* What the catalogue has of a device, and of the group that it is to join. */
 struct facts {
@@ -204,7 +207,8 @@ static int validate_device(const struct facts *f, struct err *err)
     if (f->report != nullptr &&
         json_at(f->report, HANDOVER_SERIAL) == nullptr) {
         return err_set(err, ERR_PRECONDITION,
-                       "name: %s needs an agent of 0.9.0 or newer that has an "
+                       "name: %s needs an agent of " FIRST_AGENT
+                       " or newer that has an "
                        "update-key, or it would keep its old keys",
                        d->name);
     }
@@ -410,16 +414,33 @@ int device_handover_row(struct store *store, const struct meta_device *d,
 
 /* ---- afterwards ---- */
 
-/* Fills the zeroed @out with @settings, in which @handover replaces that
- * member. It may be NULL. */
+static void put_drained(struct json_writer *w, const struct json_node *handover)
+{
+    json_write_object(w, "handover");
+    copy_except(w, handover, STRINGS("former"));
+    json_write_array(w, "former");
+    JSON_EACH (place, handover, "former") {
+        json_write_object(w, nullptr);
+        copy_except(w, place, STRINGS("drained"));
+        json_write_bool(w, "drained", true);
+        json_write_end(w);
+    }
+    json_write_end(w);
+    json_write_end(w);
+}
+
+/* Fills the zeroed @out with @settings, in which @put writes @handover in place
+ * of that member. @handover may be NULL. */
 static void rewrite(const char *iam, const struct json_node *settings,
-                    const struct json_node *handover, struct device_row *out)
+                    const struct json_node *handover,
+                    void (*put)(struct json_writer *, const struct json_node *),
+                    struct device_row *out)
 {
     struct json_writer w = json_write_start(&out->settings);
 
     copy_except(&w, settings, STRINGS("handover"));
     if (handover != nullptr) {
-        device_copy_member(&w, handover);
+        put(&w, handover);
     }
     json_write_finish(&w);
     device_row_derive_rights(out, device_may_read(iam));
@@ -439,36 +460,66 @@ void device_handover_inherit(const struct meta_device *old,
 
     if (is_same_place(json_tree_root(tree), f.settings)) {
         rewrite((const char *)row->iam.data, json_tree_root(tree), handover,
-                &next);
+                device_copy_member, &next);
         device_row_free(row);
         *row = next;
     }
     json_tree_free(tree);
 }
 
-void device_handover_settle(struct request *r, const struct meta_device *d,
-                            const struct json_node *report)
+int device_handover_settle(struct request *r, struct meta_device *d,
+                           const struct json_node *report, struct err *err)
 {
+    [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, nullptr);
     [[gnu::cleanup(device_row_free)]] struct device_row row = {};
-    struct json_tree *settings = json_tree_of(d->settings);
-    struct err err = {};
 
-    if (handover_is_over(json_tree_root(settings), d->number, report)) {
-        rewrite(d->policy, json_tree_root(settings), nullptr, &row);
-    }
-    json_tree_free(settings);
-    if (row.settings.len == 0) {
-        return;
+    if (handover_is_over(f.settings, d->number, report)) {
+        rewrite(d->policy, f.settings, nullptr, nullptr, &row);
+    } else if (handover_drains(f.settings, d->number, report)) {
+        rewrite(d->policy, f.settings, handover_of(f.settings, d->number),
+                put_drained, &row);
+    } else {
+        return 0;
     }
     const struct command_device next = {
         .name = bytes_of(d->name),
         .policy = bytes_of_buf(&row.iam),
         .settings = bytes_of_buf(&row.settings)};
 
-    device_row_command(d, &next, r->time_ms, &r->command);
-    if (request_propose_wait(r, nullptr, &err) != 0) {
-        log_line(LOG_WARN, "could not end a device's former rights", "device",
-                 d->name, "err", err.text, nullptr);
-    }
     buf_clear(&r->command);
+    device_row_command(d, &next, r->time_ms, &r->command);
+    int rc = request_propose_wait(
+        r, &(struct meta_proposal){.needs_local_copy = true}, err);
+
+    buf_clear(&r->command);
+    if (rc != 0) {
+        return rc;
+    }
+    free(d->policy);
+    free(d->settings);
+    d->policy = mem_strdup((const char *)row.iam.data);
+    d->settings = mem_strdup((const char *)row.settings.data);
+    d->policy_len = row.iam.len;
+    d->settings_len = row.settings.len;
+    return 0;
+}
+
+/* ---- older agents ---- */
+
+void device_handover_put_settings(const struct meta_device *d,
+                                  const char *user_agent, struct buf *out)
+{
+    const struct agent_release agent = agent_release_named(user_agent);
+
+    if (agent.name[0] == '\0' || !release_is_newer(FIRST_AGENT, agent.name) ||
+        !handover_is_unconfirmed(device_handover_state(d))) {
+        buf_append(out, d->settings, d->settings_len);
+        return;
+    }
+    struct json_tree *settings = json_tree_of(d->settings);
+    struct json_writer w = json_write_start(out);
+
+    copy_except(&w, json_tree_root(settings), STRINGS("policy"));
+    json_write_finish(&w);
+    json_tree_free(settings);
 }

@@ -8,6 +8,7 @@
 
 #include "fleet/handover.h"
 
+struct buf;
 struct device_row;
 struct err;
 struct json_node;
@@ -38,10 +39,16 @@ struct store;
 /* Gives the former places of @old to the @row that replaces it. */
 void device_handover_inherit(const struct meta_device *old,
                              struct device_row *row);
-/* Ends the rights of @d at its former places, if its new @report shows that it
- * needs them no more. After a failure, the next report tries again. */
-void device_handover_settle(struct request *r, const struct meta_device *d,
-                            const struct json_node *report);
+/* Ends those rights of @d at its former places that a new enrolment, or its new
+ * @report, shows to be needless, and updates @d. @report may be NULL. */
+[[nodiscard]] int device_handover_settle(struct request *r,
+                                         struct meta_device *d,
+                                         const struct json_node *report,
+                                         struct err *err);
+/* Appends the settings of @d for the agent that has asked. One that knows no
+ * orders gets no policy while the data is still its former owner's. */
+void device_handover_put_settings(const struct meta_device *d,
+                                  const char *user_agent, struct buf *out);
 
 /* Returns true if @fn does so for a former place of @d. */
 [[nodiscard]] bool device_handover_any_former(const struct meta_device *d,

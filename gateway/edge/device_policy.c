@@ -10,6 +10,7 @@
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/rng.h"
 #include "base/threads/latch.h"
 #include "crypto/base64.h"
 #include "crypto/tls/pki.h"
@@ -580,11 +581,18 @@ static int make_command(struct round *w, const struct meta_device *d,
                      META_DEVICE_SETTINGS_MAX);
     }
     if (rc == 0 && (*version != 0 || strcmp(group, present) != 0)) {
-        const struct command_device next = {
+        uint8_t nobodys[META_CODE_HASH];
+        struct command_device next = {
             .name = bytes_of(d->name),
-            .policy =
-                row != nullptr ? bytes_of_buf(&row->iam) : bytes_of(d->policy),
+            .policy = bytes_of(d->policy),
             .settings = bytes_of((const char *)settings->data)};
+
+        if (row != nullptr) {
+            /* The former owner may have an unused enrolment code. */
+            rng_bytes(nobodys, sizeof nobodys);
+            next.code_hash = nobodys;
+            next.policy = bytes_of_buf(&row->iam);
+        }
         device_row_command(d, &next, w->r->time_ms, &w->r->command);
     }
     json_tree_free(tree);

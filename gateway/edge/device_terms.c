@@ -14,6 +14,7 @@
 #include "crypto/seal/seal_key.h"
 #include "crypto/seal/seal_name.h"
 #include "fleet/handover.h"
+#include "fleet/keep_orders.h"
 #include "gateway/s3/sealed/edge_open.h"
 #include "meta/command/revision.h"
 #include "meta/meta.h"
@@ -311,9 +312,11 @@ static void put_allowance(struct json_writer *w, const struct json_node *place,
     json_write_object(w, NULL);
     json_write_text(w, "Effect", "Allow");
     json_write_array(w, "Action");
-    json_write_text(w, NULL, "s3:PutObject");
-    if (!json_is_true(place, "write_only")) {
-        json_write_text(w, NULL, "s3:DeleteObject");
+    if (!json_is_true(place, "drained")) {
+        json_write_text(w, NULL, "s3:PutObject");
+        if (!json_is_true(place, "write_only")) {
+            json_write_text(w, NULL, "s3:DeleteObject");
+        }
     }
     json_write_text(w, NULL, "s3:AbortMultipartUpload");
     json_write_text(w, NULL, "s3:ListMultipartUploadParts");
@@ -322,6 +325,23 @@ static void put_allowance(struct json_writer *w, const struct json_node *place,
     }
     json_write_end(w);
     put_resource(w, "Resource", place);
+    json_write_end(w);
+}
+
+/* An object with a recording's period replaces no other (kept_names.h). */
+static void put_recordings_allowance(struct json_writer *w,
+                                     const struct json_node *place)
+{
+    json_write_object(w, nullptr);
+    json_write_text(w, "Effect", "Allow");
+    json_write_text(w, "Action", "s3:PutObject");
+    put_resource(w, "Resource", place);
+    json_write_object(w, "Condition");
+    json_write_object(w, "Null");
+    json_write_text(w, "s3:x-amz-meta-" KEEP_RECORDED, "false");
+    json_write_text(w, "s3:x-amz-copy-source", "true");
+    json_write_end(w);
+    json_write_end(w);
     json_write_end(w);
 }
 
@@ -344,6 +364,7 @@ static void put_write_only(struct json_writer *w,
     begin_denial(w);
     JSON_EACH (place, settings, HANDOVER_FORMER) {
         if (json_is_true(place, "write_only") ||
+            json_is_true(place, "drained") ||
             (json_is_text(place, "bucket",
                           json_text_or(settings, "bucket", "")) &&
              text_starts(prefix, json_text_or(place, "prefix", "")))) {
@@ -377,6 +398,9 @@ void device_row_derive_rights(struct device_row *row, bool may_read)
     }
     JSON_EACH (place, settings, HANDOVER_FORMER) {
         put_allowance(&w, place, false);
+        if (json_is_true(place, "drained")) {
+            put_recordings_allowance(&w, place);
+        }
         if (json_is_true(place, "write_only")) {
             begin_denial(&w);
             put_resource(&w, "Resource", place);

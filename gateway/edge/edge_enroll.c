@@ -29,6 +29,7 @@
 #include "fleet/key_id.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_claim.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_prefix.h"
@@ -186,9 +187,13 @@ static void answer(struct request *r, const struct asked *a,
     struct buf cert = {0};
     struct err err = {{0}};
     struct parcel parcel = {.serial = 0};
-    int rc = former_redaction_keep(
-        r, d, json_at(json_tree_root(a->tree), FORMER_POLICY), &err);
+    /* No new key gets a certificate with rights at a former owner's place. */
+    int rc = device_handover_settle(r, d, nullptr, &err);
 
+    if (rc == 0) {
+        rc = former_redaction_keep(
+            r, d, json_at(json_tree_root(a->tree), FORMER_POLICY), &err);
+    }
     if (rc == 0) {
         rc = find_parcel(r->store, d, &parcel, &err);
     }

@@ -141,7 +141,11 @@ static bool make_command(struct request *r, const struct json_node *parsed)
         log_line(LOG_WARN, "could not give a policy a higher version", "device",
                  d.name, "err", err.text, NULL);
     }
-    device_handover_settle(r, &d, parsed);
+    if (device_handover_settle(r, &d, parsed, &err) != 0) {
+        /* The next report tries again. */
+        log_line(LOG_WARN, "could not end a device's former rights", "device",
+                 d.name, "err", err.text, nullptr);
+    }
     habit_read(d.report, &habit);
     habit_note(&habit, d.seen_ms, r->time_ms);
     before = json_tree_of(d.report);
@@ -197,7 +201,8 @@ void edge_settings(struct request *r)
         return;
     }
     reply_json(r);
-    buf_append(&r->reply_body, d.settings, d.settings_len);
+    device_handover_put_settings(&d, request_header(r, "user-agent"),
+                                 &r->reply_body);
     meta_device_free(&d);
 }
 

@@ -15,6 +15,7 @@
 #include "gateway/s3/forms/s3_post.h"
 #include "gateway/s3/kept_headers.h"
 #include "gateway/s3/recordings/device_erasures.h"
+#include "gateway/s3/recordings/kept_names.h"
 #include "gateway/s3/replicas/s3_replica.h"
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_expiry.h"
@@ -103,6 +104,16 @@ static bool read_headers(struct request *r, struct put *p)
            kept_headers_from(r, &p->attrs) && s3_more_from(r, &p->more);
 }
 
+static bool admit_recording(struct request *r, const struct buf *attrs)
+{
+    bool is_stored;
+
+    return kept_names_admit(r, attrs->data, attrs->len, &is_stored) &&
+           (!is_stored ||
+            reply_refuse(r, S3_PreconditionFailed,
+                         "the bucket already has this recording"));
+}
+
 /* An object from a device or from another store has a name of its sender's, and
  * must not bring back what was erased. Other objects pass unchanged. */
 static bool admit_sender(struct request *r, struct put *p)
@@ -112,6 +123,7 @@ static bool admit_sender(struct request *r, struct put *p)
 
     return edge_delivery(r, more) &&
            device_erasures_admit_object(r, attrs->data, attrs->len) &&
+           admit_recording(r, attrs) &&
            s3_replica_take(r, request_param(r, "versionId"), more) &&
            s3_replica_heed_erasures(r, &more->replica, attrs->data, attrs->len);
 }

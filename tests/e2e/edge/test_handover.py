@@ -3,9 +3,11 @@
 Method: real agents at a real store, over a line that can be cut. A fake gateway offers orders that a store would not.
 """
 import contextlib
+import io
 import json
 import os
 import pathlib
+import tarfile
 import time
 
 import pytest
@@ -14,7 +16,7 @@ from rig import util
 from rig.cut_line import CutLine
 from rig.edge import edge_at_gateway, edge_device, following
 from rig.edge.edge_agent import EDGE, Agent, enroll
-from rig.edge.edge_device import edge
+from rig.edge.edge_device import Item, edge
 from rig.edge.edge_parcels import Post, signed
 from rig.edge.edge_updates import Owner, kill, status_of, wait
 from rig.edge.fetching import fetch
@@ -53,12 +55,13 @@ def refusal(store, *words):
 class Customer(following.Fleet):
     """Has a bucket, a group and a key of one name."""
 
-    def __init__(self, stack, store, folder, name, policy=None, terms=None):
+    def __init__(self, stack, store, folder, name, policy=None, terms=None, versioned=True):
         self.stack, self.store, self.folder, self.name = stack, store, str(folder), name
         self.key = str(folder / f"{name}.key")
         self.recipient = util.run(GODWIT, "identity", "create", "--output", self.key).stdout.split()[-1]
         store.s3.create_bucket(Bucket=name)
-        store.s3.put_bucket_versioning(Bucket=name, VersioningConfiguration={"Status": "Enabled"})
+        if versioned:
+            store.s3.put_bucket_versioning(Bucket=name, VersioningConfiguration={"Status": "Enabled"})
         edge(store, "group", name, "--bucket", name, *(terms or ("--recipient", self.recipient)))
         if policy:
             (folder / "policy").write_text(json.dumps(policy))
@@ -145,6 +148,7 @@ def test_the_backlog_stays_and_new_data_goes(store, customer, signer, tmp_path):
     log.write_text("an old line\n")
     assert "changing hands" in edge(store, "ls") and "changing hands" in edge(store, "show", "dev42")
     wait(lambda: "device-changing-hands" in cli(store, "status", "--json")[1])
+    assert "s3://buyer/buyer/  1 changing hands" in edge(store, "groups")
     for words in ("move", "dev42"), ("enroll", "dev42", "--group", "seller"):
         assert "is changing hands" in refusal(store, *words)
 
@@ -170,7 +174,7 @@ def test_the_backlog_stays_and_new_data_goes(store, customer, signer, tmp_path):
     assert [(r["n"], "gps" in r, "pin" in r) for r in new.readings()] == [(2, True, False)]
     shown = wait(lambda: d.flush() or "handover" not in (shown := d.shown())["settings"] and shown)
     assert "seller" not in shown["policy"] and "settings_ignored" not in shown["report"]
-    assert "changed hands" in edge(store, "show", "dev42") and "changing" not in edge(store, "ls")
+    assert "changed hands" in edge(store, "show", "dev42") and "changing" not in edge(store, "ls") + edge(store, "groups")
     wait(lambda: "device-changing-hands" not in cli(store, "status", "--json")[1])
 
 
@@ -338,3 +342,84 @@ def test_a_device_obeys_only_its_owners_latest_order(gateway, make_device, signe
     assert "not newer" in answer_to(order_for(d, 6, edge_device.AGE), 8)["handover_reason"]
     assert wait(lambda: (s := d.status()).get("parcel_serial") == 5 and s)["recipients"] == [buyer]
     kill(d)
+
+
+class Holder(edge_device.Device):
+    """Speaks to the store with the key of a machine, as whoever holds that machine can."""
+
+    def __init__(self, store, data):
+        self.server, self.folder, self._connection = store, os.path.join(data, "identity"), None
+
+    def changes(self, bucket, key):
+        """Tries each way to replace or delete the object, and returns those that the store has not refused."""
+        period = self.server.s3.head_object(Bucket=bucket, Key=key)["Metadata"].get("godwit-recorded", "unknown")
+        clip, path = {"x-amz-meta-godwit-recorded": period}, f"/{bucket}/{key}"
+        with tarfile.open(fileobj=(archive := io.BytesIO()), mode="w") as tar:
+            tar.addfile(tarfile.TarInfo(key))
+        items = {"batch": Item(9001, key, b"x", bucket),
+                 "batch with a clip": Item(9002, key, b"x", bucket, meta={"godwit-recorded": period}),
+                 "batch with a deletion": Item(9003, key, bucket=bucket, flags=edge_device.DELETE)}
+        requests = {"upload": ("PUT", path, b"x"), "upload of a clip": ("PUT", path, b"x", clip),
+                    "upload with an empty period": ("PUT", path, b"x", dict.fromkeys(clip, "")),
+                    "archive": ("PUT", path, archive.getvalue(), {**clip, "x-amz-meta-snowball-auto-extract": "true"}),
+                    "deletion": ("DELETE", path)}
+        with contextlib.closing(self):
+            return ([way for way, item in items.items() if self.batch([item])[item.sequence] == edge_device.STORED] +
+                    [way for way, request in requests.items() if self.ask(*request)[0] not in (403, 412)])
+
+    def close(self):
+        self.disconnect()
+
+
+def test_after_the_backlog_a_device_only_adds_recordings(store, customer, signer):
+    former, new = customer("buses", KEEP, versioned=False), customer("coaches", KEEP)
+    d = Machine(former, "bus", "--update-key", signer.public)
+    clips = {"cam/small": "s", "cam/large": "l" * 300_000}
+    for name, text in {**clips, "trip": "old"}.items():
+        d.give(name, text.encode(), x_godwit_duration="1ms")
+    d.flush()
+    new.takes(d, signer)
+    d.reaches("done")
+    fetch(d)
+    wait(lambda: d.flush() or len(former.keys()) == 3)
+    kill(d)
+    for name in "trip", "cam/small":
+        assert Holder(store, d.data).changes("buses", f"buses/bus/{name}") == []
+    assert former.has(d) == {**clips, "trip": "old"}
+
+
+def test_a_handover_ends_the_former_owners_enrolment_code(store, customer, signer, tmp_path):
+    former, new = customer("dairy"), customer("brewery")
+    d = Machine(former, "tank", "--update-key", signer.public)
+    code = edge(store, "enroll", "tank", "--group", "dairy").split()[-1]
+    new.takes(d, signer)
+    assert "not known" in enroll(tmp_path / "other", f"https://127.0.0.1:{store.port}", code).stderr
+    d.reaches("done")
+
+
+def test_a_new_enrolment_has_no_rights_at_a_former_place(store, customer, signer, tmp_path):
+    former, new = customer("quarry"), customer("mine")
+    d = Machine(former, "digger", "--update-key", signer.public)
+    d.give("load", b"old")
+    d.flush()
+    kill(d)
+    new.takes(d, signer)
+    edge(store, "revoke", "digger")
+    code = edge(store, "enroll", "--group", "mine", "--uses", "1").split()[-1]
+    other = tmp_path / "other", f"https://127.0.0.1:{store.port}", code, "--name", "digger"
+    assert "approve" in enroll(*other).stderr
+    edge(store, "approve", "digger")
+    assert enroll(*other).returncode == 0
+    assert Holder(store, tmp_path / "other").changes("quarry", "quarry/digger/load") == []
+
+
+def test_an_agent_that_knows_no_orders_keeps_the_former_policy(store, customer, signer):
+    former, new = customer("clinic", {"redact": {"json": ["gps"]}}), customer("garage")
+    with contextlib.closing(edge_device.Device(store, "scale", "clinic", "--group", former.name)) as d:
+        new.takes(d, signer)
+        for release, gets_policy in ("0.8.0", False), ("0.9.0", True):
+            settings = json.loads(d.ask("GET", "settings", headers={"user-agent": f"godwit-edge/{release}"})[1])
+            assert (settings["group"], "policy" in settings) == ("garage", gets_policy)
+        edge(store, "send", "--group", "garage", "--key", signer.path, "--store", "s3://garage/parcels/",
+             "--recipient", new.recipient)
+        assert "it is changing hands" in edge(store, "send", "--group", "garage")
