@@ -38,6 +38,9 @@ struct meta_bucket;
  * If root owns the bucket, that name is META_ROOT_USER. */
 #define REPLICA_LINK_HEADER "x-amz-godwit-link"
 #define REPLICA_BOTH "*"
+/* From release 0.9.0 on, the epoch of the account that it names, or 0, comes
+ * with it, because two sites may have different accounts of one name. */
+#define REPLICA_EPOCH_HEADER "x-amz-godwit-epoch"
 /* How many milliseconds ago something happened, so that two sites need not
  * agree on the time. The site that created a version sends the version's age
  * with it. In GetBucketVersioning it asks for REPLICA_BACKLOG_HEADER, which is

@@ -14,17 +14,23 @@
 #include "meta/tables/users/meta_account.h"
 #include "meta/tables/users/user_row.h"
 #include "store/identity/accounts.h"
+#include "store/remotes/sites/site_owners.h"
 #include "store/store.h"
 
 /* A new account's epoch is the time, because a counter would repeat after a
- * restore. */
+ * restore. The first account of a name needs one only if another site may
+ * create its namesake. */
 static int put_terms(struct request *r, const char *name,
                      enum meta_account_kind kind,
                      enum command_account_mode mode, struct err *err)
 {
     struct meta_account terms = {};
+    bool has_sites = false;
     int rc = meta_barrier(r->store->meta, err);
 
+    if (rc == 0) {
+        rc = site_owners_need_epochs(r->store, &has_sites, err);
+    }
     if (rc == 0) {
         rc = meta_account_local(r->store->meta, name, &terms, err);
     }
@@ -36,7 +42,7 @@ static int put_terms(struct request *r, const char *name,
     }
     const char *read = rc == 0 ? DECIMAL(terms.epoch) : "";
 
-    if (mode == COMMAND_ACCOUNT_NEW && rc == 0) {
+    if (mode == COMMAND_ACCOUNT_NEW && (rc == 0 || has_sites)) {
         terms.epoch = r->time_ms > terms.epoch ? r->time_ms : terms.epoch + 1;
     }
     COMMAND(&r->command, ACCOUNT_TERMS, .name = bytes_of(name), .kind = kind,

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/names.h"
@@ -29,6 +30,7 @@
 #include "store/documents/version_id.h"
 #include "store/erase/eraser.h"
 #include "store/identity/access.h"
+#include "store/identity/accounts.h"
 #include "store/objects/sse.h"
 #include "store/remotes/links/link_erasure.h"
 #include "store/remotes/links/link_transfer.h"
@@ -38,6 +40,26 @@
 #define BYPASS "s3:BypassGovernanceRetention"
 
 /* ---- the name ---- */
+
+/* A namesake's bucket counts as none, so the sender owes it no deletions, and
+ * can delete its own. */
+static bool validate_epoch(struct request *r, const char *account)
+{
+    const char *epoch = request_header(r, REPLICA_EPOCH_HEADER);
+    struct meta_account own;
+    struct err err = {};
+
+    if (epoch == nullptr) {
+        return true;
+    }
+    if (!request_ok(r, accounts_read(r->store, account, &own, &err), &err)) {
+        return false;
+    }
+    return strcmp(epoch, DECIMAL(own.epoch)) == 0 ||
+           reply_refuse(r, S3_NoSuchBucket,
+                        "the destination bucket belongs to another account of "
+                        "the same name");
+}
 
 /* A link that goes both ways ends when either side removes it. In a site group,
  * two owners' buckets of one name must never exchange objects. */
@@ -55,10 +77,12 @@ static bool judge_link(struct request *r, const struct meta_bucket *bucket)
            rules.options.both &&
            strcmp(link, link_header_value(r->store, bucket, &rules)) == 0;
     s3_replication_free(&rules);
-    return good ||
-           reply_refuse(
-               r, S3_AccessDenied,
-               "the destination bucket has no link back to the source bucket");
+    if (!good) {
+        return reply_refuse(
+            r, S3_AccessDenied,
+            "the destination bucket has no link back to the source bucket");
+    }
+    return validate_epoch(r, link);
 }
 
 bool s3_replica_site(struct request *r, uint64_t *here)

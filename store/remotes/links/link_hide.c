@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "client/s3_first_versions.h"
@@ -10,6 +11,7 @@
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
+#include "store/identity/accounts.h"
 #include "store/remotes/links/link_internal.h"
 #include "store/store.h"
 
@@ -21,19 +23,26 @@ static int tell(const struct link_transfer *t, const char *change,
                 const char *id, struct err *err)
 {
     char text[REPLICA_NAME_MAX];
+    struct meta_account owner;
+    int rc = accounts_read(t->store, t->shared->header, &owner, err);
+
+    if (rc != 0) {
+        return rc;
+    }
     const struct http_header headers[] = {
         {REPLICA_HEADER, replica_name_text(name, text)},
         {REPLICA_ID_HEADER, id},
-        {REPLICA_LINK_HEADER, t->shared->header}};
+        {REPLICA_LINK_HEADER, t->shared->header},
+        {REPLICA_EPOCH_HEADER, DECIMAL(owner.epoch)}};
     const struct s3_put p = {.bucket = t->rules->bucket,
                              .key = key,
                              .headers = headers,
-                             .header_count = t->rules->options.both ? 3 : 2,
+                             .header_count = t->rules->options.both ? 4 : 2,
                              .body.data = ""};
     const char *const pairs[] = {REPLICA_SUBRESOURCE, change, NULL};
     struct buf answer = {0};
-    int rc = s3_client_post(t->client, &p, pairs, &answer, err);
 
+    rc = s3_client_post(t->client, &p, pairs, &answer, err);
     buf_free(&answer);
     return rc;
 }

@@ -21,7 +21,7 @@ struct s3_versions;
 
 /* ---- link_object.c ---- */
 
-#define LINK_NAMING_MAX 9
+#define LINK_NAMING_MAX 10
 
 /* What tells the remote which version a request is about. */
 struct link_naming {

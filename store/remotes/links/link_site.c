@@ -21,6 +21,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
+#include "store/identity/accounts.h"
 #include "store/remotes/links/link_fate.h"
 #include "store/remotes/links/link_hide.h"
 #include "store/remotes/links/link_internal.h"
@@ -35,7 +36,7 @@ struct named {
     char text[REPLICA_NAME_MAX];
     char id[VERSION_ID_TEXT];
     char checksum[META_CHECK_MAX];
-    char age[DECIMAL_MAX];
+    char age[DECIMAL_MAX], epoch[DECIMAL_MAX];
     struct reseal_stamp stamp;
     char stamp_text[RESEAL_STAMP_TEXT];
     struct link_naming naming;
@@ -106,8 +107,12 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
     if (o != NULL) {
         add_age(n, o);
     }
-    if (t->rules->options.both) {
+    if (rc == 0 && t->rules->options.both) {
+        struct meta_account owner;
+        rc = accounts_read(t->store, t->shared->header, &owner, err);
         add_header(n, REPLICA_LINK_HEADER, t->shared->header);
+        add_header(n, REPLICA_EPOCH_HEADER,
+                   decimal_write(owner.epoch, n->epoch));
     }
     return rc;
 }

@@ -565,7 +565,10 @@ int site_apply(struct store *store, const struct site_state *s,
         c.bytes = c.value.data + 1;
         c.len = c.value.len - 1;
     }
-    rc = apply[site_kind_of(item->name)](&c);
+    rc = site_owners_validate(store, s, item, err);
+    if (rc == 0) {
+        rc = apply[site_kind_of(item->name)](&c);
+    }
     buf_wipe(&c.value);
     site_fields_free(&c.name);
     return rc;

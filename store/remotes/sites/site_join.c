@@ -461,7 +461,7 @@ static int announce_removal(struct joining *j, const struct site_item *item,
             return err_set(
                 err, ERR_PRECONDITION,
                 "the user %s was removed in one cluster, but owns the bucket "
-                "%.*s in the other; delete that bucket, or add the user again",
+                "%.*s in the other; save that bucket's objects, and delete it",
                 site_subject(item), (int)strcspn(site_subject(bucket), "\n"),
                 site_subject(bucket));
         }

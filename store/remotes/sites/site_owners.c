@@ -1,16 +1,21 @@
 #include "store/remotes/sites/site_owners.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/decimal.h"
+#include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "meta/command/command_decode.h"
+#include "meta/meta.h"
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/revocation.h"
 #include "policy/iam_record.h"
+#include "store/identity/accounts.h"
 #include "store/identity/iam_merge.h"
 #include "store/remotes/sites/site_ledger.h"
 #include "store/remotes/sites/site_renames.h"
@@ -294,8 +299,211 @@ void site_owners_correct(const struct site_state *s, struct site_items *record,
     }
     site_items_free(wanted);
     *wanted = kept;
-    site_sort(record); /* A note is stored before its item. */
+    site_owners_note_holdings(s, record);
     site_sort(wanted);
+}
+
+/* ---- holdings ---- */
+
+struct account {
+    char name[META_USER_MAX + 1]; /* "" for root's, or for none */
+    bool holds;                   /* the item is one of its holdings */
+};
+
+static struct account account_of(const struct site_item *item)
+{
+    enum site_kind kind = site_kind_of(item->name);
+    const char *text = kind == SITE_KEY ? site_text(item) : site_subject(item);
+    struct account a = {};
+
+    if (kind == SITE_ACCOUNT || kind > SITE_RULES ||
+        (kind == SITE_GROUP && strchr(text, '/') == nullptr)) {
+        return a;
+    }
+    if (kind == SITE_MEMBER || kind >= SITE_BUCKET) {
+        text += strcspn(text, "\n");
+        text += *text != '\0';
+    }
+    snprintf(a.name, sizeof a.name, "%.*s", (int)strcspn(text, "/\n"), text);
+    a.holds = a.name[0] != '\0' &&
+              (kind >= SITE_BUCKET ||
+               (kind == SITE_USER && strchr(text, '/') == nullptr));
+    return a;
+}
+
+static uint64_t epoch_in(const struct site_items *items, const char *account)
+{
+    return site_epoch(site_find_note(items, SITE_ACCOUNT, account));
+}
+
+/* Returns true, and sets *@epoch, if @item is a holding whose note counts. */
+static bool read_holder(const struct site_state *s,
+                        const struct site_item *item, uint64_t *epoch)
+{
+    return account_of(item).holds &&
+           text_u64(site_text(find_note(s, item)), epoch);
+}
+
+void site_owners_note_holdings(const struct site_state *s,
+                               struct site_items *record)
+{
+    for (size_t i = record->count; i-- > 0;) {
+        const struct site_item item = record->list[i]; /* The list may move. */
+        const struct site_item *stored = site_find(&s->stored, item.name);
+        const struct account a = account_of(&item);
+        if (a.holds && (stored == nullptr || item.stamp > stored->stamp)) {
+            const struct site_item *old =
+                site_find_note(&s->stored, SITE_OWNERS, item.name);
+            site_make_note(SITE_OWNERS, item.name,
+                           DECIMAL(epoch_in(&s->present, a.name)),
+                           site_stamp_after(old, item.stamp), record);
+        }
+    }
+    site_sort(record); /* A note is stored before its item. */
+}
+
+bool site_owners_is_foreign(const struct site_state *s,
+                            const struct site_item *item)
+{
+    const struct account a = account_of(item);
+    uint64_t epoch;
+
+    return read_holder(s, item, &epoch) &&
+           epoch != epoch_in(&s->present, a.name);
+}
+
+bool site_owners_prevails(const struct site_state *s,
+                          const struct site_item *item,
+                          const struct site_item *present)
+{
+    const struct account a = account_of(item);
+    uint64_t epoch;
+
+    return present != nullptr && read_holder(s, item, &epoch) &&
+           epoch < epoch_in(&s->present, a.name);
+}
+
+static int keep_bucket(const char *bucket, struct err *err)
+{
+    return err_set(err, ERR_PRECONDITION,
+                   "another site has a later account of this name; as root, "
+                   "save the objects in bucket %s here, then delete it",
+                   bucket);
+}
+
+/* A bucket may stay if it is empty, or if it has only the objects of the later
+ * account. Release 0.8.0 sends those without naming the epoch. */
+static int validate_bucket(struct store *store, const char *bucket,
+                           bool may_have_objects, struct err *err)
+{
+    const struct meta_list_query q = {
+        .bucket = bucket, .prefix = "", .delimiter = "", .after = "", .max = 1};
+    struct meta_list versions = {};
+    int rc = meta_list_versions(store->meta, &q, &versions, err);
+
+    if (rc == 0 && versions.count > 0 && !may_have_objects) {
+        rc = keep_bucket(bucket, err);
+    }
+    meta_list_free(&versions);
+    return rc;
+}
+
+/* The present @holding may pass to the account with the later @epoch only if
+ * that account has such a holding too. An epoch is a time. */
+static int validate_holding(struct store *store, const struct site_state *s,
+                            const struct site_item *holding, uint64_t epoch,
+                            struct err *err)
+{
+    const struct site_item *stored = site_find(&s->stored, holding->name);
+    enum site_kind kind = site_kind_of(holding->name);
+    uint64_t holder = epoch;
+    bool is_noted = stored != nullptr && read_holder(s, stored, &holder);
+    bool is_later = stored != nullptr && stored->stamp >= epoch;
+    [[gnu::cleanup(site_fields_free)]] struct site_fields name;
+
+    site_split_name(holding->name, &name);
+    if (kind == SITE_USER) {
+        return holder < epoch && is_later
+                   ? err_set(err, ERR_PRECONDITION,
+                             "a later account of this name is at another "
+                             "site, which has yet to send its policy; if that "
+                             "runs release 0.8.0, upgrade it")
+                   : 0;
+    }
+    if (holder < epoch || (kind == SITE_BUCKET && !site_exists(stored))) {
+        return keep_bucket(name.at[0], err);
+    }
+    return kind == SITE_BUCKET
+               ? validate_bucket(store, name.at[0], !is_noted && is_later, err)
+               : 0;
+}
+
+/* It reads the state again, which has the notes of this round, and whatever the
+ * earlier account has made before it lost its keys. */
+static int validate_successor(struct store *store,
+                              const struct site_item *account, struct err *err)
+{
+    [[gnu::cleanup(site_state_free)]] struct site_state s = {};
+    int rc = site_state_read(store, false, &s, err);
+
+    for (size_t i = 0; i < s.present.count && rc == 0; i++) {
+        const struct account a = account_of(&s.present.list[i]);
+        if (a.holds && strcmp(a.name, site_subject(account)) == 0) {
+            rc = validate_holding(store, &s, &s.present.list[i],
+                                  site_epoch(account), err);
+        }
+    }
+    return rc;
+}
+
+int site_owners_validate(struct store *store, const struct site_state *s,
+                         const struct site_item *item, struct err *err)
+{
+    enum site_kind kind = site_kind_of(item->name);
+    const struct account a = account_of(item);
+    struct meta_account own;
+    uint64_t epoch;
+
+    if (kind == SITE_ACCOUNT) {
+        const char *name = site_subject(item);
+        return site_epoch(item) > epoch_in(&s->present, name) &&
+                       site_find_note(&s->present, SITE_USER, name) != nullptr
+                   ? validate_successor(store, item, err)
+                   : 0;
+    }
+    /* Of all deletions, only that of a setting or of rules can grant rights. */
+    if (a.name[0] == '\0' || (!site_exists(item) && kind <= SITE_BUCKET)) {
+        return 0;
+    }
+    int rc = accounts_read(store, a.name, &own, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (read_holder(s, item, &epoch)
+            ? epoch == own.epoch
+            : epoch_in(&s->stored, a.name) <= own.epoch) {
+        return 0;
+    }
+    return err_set(err, ERR_BUSY,
+                   "it belongs to another account named %s than this site has",
+                   a.name);
+}
+
+int site_owners_need_epochs(struct store *store, bool *need, struct err *err)
+{
+    [[gnu::cleanup(site_items_free)]] struct site_items facts = {};
+    char cluster[SITE_CLUSTER_TEXT];
+
+    site_own_cluster(store, cluster);
+    const struct revocation_name name =
+        revocation_name(REVOCATION_OF_CLUSTER, cluster, "", "");
+    int rc = meta_site_fact(store->meta, name.text, &facts, err);
+
+    *need = facts.count > 0;
+    return rc != 0 || *need
+               ? rc
+               : meta_site_has(store->meta, SITE_SHARING_NAME, need, err);
 }
 
 /* ---- attached policies ---- */

@@ -7,6 +7,11 @@
  * The note is no part of the item, because release 0.8.0 must still read that.
  * It counts unless the item is later.
  *
+ * An account's *holdings* are its user, and its buckets with their settings and
+ * rules. They may be an only copy, so a namesake does not end them. Instead, a
+ * site keeps the earlier account until the operator has deleted its buckets.
+ * Each change of a holding, even a deletion, has a note with the epoch.
+ *
  * Threads: any that may block.
  */
 #ifndef GODWIT_STORE_SITE_OWNERS_H
@@ -21,6 +26,29 @@ uint64_t site_epoch(const struct site_item *account);
  * deleted. All else that this site has gets its note. It is pure. */
 void site_owners_correct(const struct site_state *s, struct site_items *record,
                          struct site_items *wanted);
+/* Appends to @record the notes of the holdings that it changes. It is pure. */
+void site_owners_note_holdings(const struct site_state *s,
+                               struct site_items *record);
+/* Returns true if the stored @item is a holding of another account than the one
+ * that has its name in this cluster. It is pure. */
+bool site_owners_is_foreign(const struct site_state *s,
+                            const struct site_item *item);
+/* Returns true if that account is an earlier one, so the @present value must
+ * replace @item. It is pure. */
+bool site_owners_prevails(const struct site_state *s,
+                          const struct site_item *item,
+                          const struct site_item *present);
+/* Returns ERR_BUSY if the wanted @item is not for the account that has its name
+ * in this cluster. If @item is a later account, this returns ERR_PRECONDITION
+ * while that would inherit a holding. The messages are for the operator. */
+[[nodiscard]] int site_owners_validate(struct store *store,
+                                       const struct site_state *s,
+                                       const struct site_item *item,
+                                       struct err *err);
+/* Sets *@need if this cluster is or was a site, and so may meet accounts that
+ * others create. */
+[[nodiscard]] int site_owners_need_epochs(struct store *store, bool *need,
+                                          struct err *err);
 /* At a join, appends the group's @item and its note to @out, if its owners
  * @there have namesakes @here. This cluster's equal item is then not taken for
  * one that only those namesakes have. It is pure. */

@@ -390,6 +390,9 @@ static void compare_stored(const struct site_state *s,
     if (verdict == SITE_REVOKED && site_exists(item)) {
         record_revocation(item->name, present,
                           site_stamp_after(item, revoked_ms), record);
+    } else if (verdict == SITE_NO_VERDICT &&
+               site_owners_prevails(s, item, present)) {
+        record_change(item->name, present, item->stamp + 1, record);
     } else if (digest == site_digest(item)) {
         if (seen != item->seen) {
             record_change(item->name, present, item->stamp, record);
@@ -397,6 +400,7 @@ static void compare_stored(const struct site_state *s,
     } else if (is_local_change(s, item, present, verdict)) {
         record_local(s, item, present, now_ms, record);
     } else if (site_kind_of(item->name) != SITE_RULES ||
+               site_owners_is_foreign(s, item) ||
                !merge_rules(s, item, now_ms, record, wanted)) {
         /* A key is absent while it passes to a renamed user. */
         if (verdict == SITE_STORED_WINS &&
@@ -497,5 +501,6 @@ void site_compare_setting(const struct site_state *s, const char *bucket,
     } else if (site_digest(stored) != site_digest(present)) {
         record_local(s, stored, present, time_ms, record);
     }
+    site_owners_note_holdings(s, record);
     free(name);
 }

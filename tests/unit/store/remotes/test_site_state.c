@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -16,7 +17,7 @@
 #include "store/remotes/sites/site_state.h"
 #include "tests/lib/apply_base.h"
 
-#define NAME "user\nalice"
+#define NAME "user\n/alice" /* What root owns gets no note. */
 #define STAMP 5000
 
 static struct site_item *add(struct site_items *items, const char *value)
@@ -108,7 +109,7 @@ static void a_crash_while_applying_undoes_no_later_deletion(void **state)
 
 static void a_change_from_before_the_start_is_no_new_one(void **state)
 {
-    static const char name[] = "setting\nphotos\nann\n3";
+    static const char name[] = "setting\nphotos\n/\n3";
     static const struct {
         const char *stored, *recorded;
         uint64_t stamp;
@@ -131,6 +132,44 @@ static void a_change_from_before_the_start_is_no_new_one(void **state)
         site_compare(&s, 9000, &record, &wanted);
         assert_value(&record, cases[i].recorded);
         assert_int_equal(record.list[0].stamp, cases[i].stamp);
+        site_items_free(&record);
+        site_items_free(&wanted);
+        site_state_free(&s);
+    }
+}
+
+static void only_a_later_account_replaces_a_namesakes_setting(void **state)
+{
+    static const char name[] = "setting\nphotos\nfirm\n3";
+    static const struct {
+        const char *holder; /* The account here has the epoch 7. */
+        uint64_t note_stamp;
+        bool prevails;
+    } cases[] = {{"0", STAMP, true},
+                 {"7", STAMP, false},
+                 {"8", STAMP, false},
+                 {"0", STAMP - 1, false}}; /* Release 0.8.0 has changed it. */
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct site_items record = {}, wanted = {};
+        struct site_state s = {};
+        uint64_t own = digest_of_text("+own");
+        site_make_note(SITE_ACCOUNT, "firm", "1\n7", STAMP, &s.present);
+        site_make_note(SITE_ACCOUNT, "firm", "1\n7", STAMP, &s.stored);
+        site_make_note(SITE_OWNERS, name, cases[i].holder, cases[i].note_stamp,
+                       &s.stored);
+        site_make_note(SITE_SETTING, strchr(name, '\n') + 1, "theirs", STAMP,
+                       &s.stored);
+        s.stored.list[2].seen = site_seen(own, own);
+        buf_str(&site_items_add(&s.present, name)->value, "+own");
+        site_compare(&s, 9000, &record, &wanted);
+        assert_int_equal(wanted.count, !cases[i].prevails);
+        assert_string_equal(site_text(site_find(&record, name)),
+                            cases[i].prevails ? "own" : "theirs");
+        assert_string_equal(
+            site_text(site_find_note(&record, SITE_OWNERS, name)),
+            cases[i].prevails ? "7" : "");
         site_items_free(&record);
         site_items_free(&wanted);
         site_state_free(&s);
@@ -193,6 +232,7 @@ int main(void)
         cmocka_unit_test(each_state_of_an_item_has_its_consequence),
         cmocka_unit_test(a_crash_while_applying_undoes_no_later_deletion),
         cmocka_unit_test(a_change_from_before_the_start_is_no_new_one),
+        cmocka_unit_test(only_a_later_account_replaces_a_namesakes_setting),
         cmocka_unit_test(items_in_any_order_end_equal),
         cmocka_unit_test(an_item_that_is_cut_short_is_refused),
     };
