@@ -62,7 +62,7 @@
     X(UPDATES, beta, "agent updates and parcels",                              \
       "edge keygen, edge sign, edge update, edge send, "                       \
       "godwit-edge: updates and parcels",                                      \
-      "UPDATES.md, PARCELS.md, HANDOVER.md, ROLLOUTS.md")                      \
+      "UPDATES.md, PARCELS.md, HANDOVER.md, ROLLOUTS.md, LIFE.md")             \
     X(RESEAL, beta, "resealing", "reseal", "SEAL.md#changing-keys")            \
     X(PYTHON, beta, "the Python package", "", "PYTHON.md")                     \
     X(SIGNIN, beta, "single sign-on", "provider", "SIGNIN.md")                 \

@@ -850,5 +850,5 @@ def test_nothing_is_left():
     left = [(document, command) for document, command in docs.left()
             if not command.startswith(NEEDS_OWN_MACHINE)
             and not command.startswith("aws_")
-            and document not in ("README.md", "SIGNIN.md", "APPLY.md")]  # tests/e2e runs these
+            and document not in ("README.md", "SIGNIN.md", "APPLY.md", "LIFE.md")]  # tests/e2e runs these
     assert not left, "\n".join(f"{d}: {c}" for d, c in left)
