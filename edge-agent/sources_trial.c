@@ -11,6 +11,7 @@
 #include "edge-agent/agent.h"
 #include "edge-agent/update/sent_sources.h"
 #include "edge-agent/update/supervisor.h"
+#include "edge-agent/watch/watch_spare.h"
 #include "fleet/parcel_sources.h"
 
 struct trial {
@@ -46,6 +47,10 @@ static int apply(const char *text, struct config_row *rows,
                 return ERR_BAD_INPUT;
             }
         }
+    }
+    if (names_have(s.keys, "tail") &&
+        watch_spare_validate_logs(&c->sources.tail, c, err) != 0) {
+        return ERR_BAD_INPUT;
     }
     c->watch_leave_is_stated |= names_have(s.keys, "watch");
     if (!names_have(s.keys, "mqtt-topic")) {

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/files/whole_file.h"
+#include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "edge-agent/agent.h"
@@ -42,9 +43,13 @@ bool watch_spare_log(const struct config_list *followed, const struct stat *st)
 
 /* Returns ERR_BAD_INPUT if the file @path, or the files of the folder @path,
  * would be taken. @path may be NULL. */
-static int spare(const struct watch_tree *tree, bool below, const char *path,
-                 struct err *err)
+typedef int spare_fn(const void *arg, const struct agent_config *c,
+                     const char *path, struct err *err);
+
+static int spare_from_folders(const void *tree, const struct agent_config *c,
+                              const char *path, struct err *err)
 {
+    const bool below = c->watch_subfolders;
     char *file = path != NULL ? realpath(path, NULL) : NULL;
     struct stat st;
     bool is_folder =
@@ -72,12 +77,40 @@ static int spare(const struct watch_tree *tree, bool below, const char *path,
     return code;
 }
 
+/* A log that is missing counts by its folder, because its rotated files are
+ * read too. */
+static int spare_from_log(const void *log, const struct agent_config *c,
+                          const char *path, struct err *err)
+{
+    char *own = path != nullptr ? realpath(path, nullptr) : nullptr;
+    char *real = realpath(log, nullptr);
+    int code = 0;
+
+    (void)c;
+    if (real == nullptr) {
+        char *folder =
+            mem_strndup(log, (size_t)(name_last(log) - (const char *)log));
+
+        real = realpath(folder, nullptr);
+        free(folder);
+    }
+    if (own != nullptr && real != nullptr && text_starts(real, own) &&
+        (real[strlen(own)] == '\0' || real[strlen(own)] == '/')) {
+        code = err_set(err, ERR_BAD_INPUT,
+                       "tail: the agent would upload its own file %s",
+                       (const char *)log);
+    }
+    free(real);
+    free(own);
+    return code;
+}
+
 /* Other folders in DATA are the user's. */
 static const char *const own_folders[] = {
     "accounts", "cache", "identity", "ring", "spool", "tail", "update"};
 
-int watch_spare_own_files(const struct watch_tree *tree,
-                          const struct agent_config *c, struct err *err)
+static int spare_own(spare_fn *spare, const void *arg,
+                     const struct agent_config *c, struct err *err)
 {
     char *lock = agent_path(c->data, "lock");
     char *parcel =
@@ -96,16 +129,37 @@ int watch_spare_own_files(const struct watch_tree *tree,
     int code = 0;
 
     for (size_t i = 0; code == 0 && i < sizeof own / sizeof own[0]; i++) {
-        code = spare(tree, c->watch_subfolders, own[i], err);
+        code = spare(arg, c, own[i], err);
     }
     for (size_t i = 0;
          code == 0 && i < sizeof own_folders / sizeof own_folders[0]; i++) {
         char *path = agent_path(c->data, own_folders[i]);
 
-        code = spare(tree, c->watch_subfolders, path, err);
+        code = spare(arg, c, path, err);
         free(path);
     }
     free(lock);
     free(parcel);
     return code;
+}
+
+int watch_spare_own_files(const struct watch_tree *tree,
+                          const struct agent_config *c, struct err *err)
+{
+    return spare_own(spare_from_folders, tree, c, err);
+}
+
+int watch_spare_validate_logs(const struct config_list *followed,
+                              const struct agent_config *c, struct err *err)
+{
+    for (size_t i = 0; i < followed->count; i++) {
+        const char *equals = strchr(followed->items[i], '=');
+
+        /* Without a name, it is refused when it is opened. */
+        if (equals != nullptr &&
+            spare_own(spare_from_log, equals + 1, c, err) != 0) {
+            return ERR_BAD_INPUT;
+        }
+    }
+    return 0;
 }

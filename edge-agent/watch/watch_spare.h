@@ -23,5 +23,9 @@ bool watch_spare_log(const struct config_list *followed, const struct stat *st);
 /* Returns ERR_BAD_INPUT if one of the agent's own files would be taken. */
 int watch_spare_own_files(const struct watch_tree *tree,
                           const struct agent_config *c, struct err *err);
+/* Returns ERR_BAD_INPUT if one of those files is among the logs @followed. */
+[[nodiscard]] int watch_spare_validate_logs(const struct config_list *followed,
+                                            const struct agent_config *c,
+                                            struct err *err);
 
 #endif

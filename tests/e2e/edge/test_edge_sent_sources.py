@@ -121,6 +121,20 @@ def test_a_device_refuses_sources_that_are_forged_or_reach_too_far(gateway, make
     assert "signed digest" in status["parcel_error"] and "sources" not in status
 
 
+def test_no_source_reads_the_agents_own_keys(gateway, make_device, owner, tmp_path):
+    post, token = Post(gateway), tmp_path / "token"
+    token.write_text("a-long-secret-of-the-device\n")
+    token.chmod(0o600)
+    device = make_device("--update-key", owner.public, *OFTEN, "--token-file", str(token))
+    (tmp_path / "link").symlink_to(f"{device.data}/identity/key.pem")
+    paths = f"{device.data}/identity/key.pem", tmp_path / "link", f"{device.data}/identity/key", token
+    for serial, source in enumerate([*(f"tail = k={path}" for path in paths), f"watch = {device.data}/identity"], 1):
+        offer(post, owner, serial, source + "\n")
+        report = wait(lambda: next((r for r in gateway.reports if r.get("parcel_serial") == serial
+                                    and (r["parcel"] == "current" or r.get("parcel_failed") == post.id)), None))
+        assert "its own file" in report.get("parcel_error", ""), source
+
+
 def children(pid):
     return pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
 
