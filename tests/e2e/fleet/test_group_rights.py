@@ -155,6 +155,22 @@ def test_a_customer_cannot_capture_anothers_machine_by_taking_its_name(store, ac
     acme("DELETE devices?name=guessed")
 
 
+def test_no_name_leads_into_the_prefix_of_another_group(store, acme, root, tmp_path):
+    groups = {"eastern": "acme/east/", "short": "site1", "long": "site10/"}
+    for group, prefix in groups.items():
+        edge(store, "group", group, "--bucket", "sensors", "--prefix", prefix, "--recipient", AGE)
+    for who, name, group in (acme, "east", "acme"), (root, "0", "short"):
+        status, words = who.ask("POST devices", {"name": name, "group": group})
+        assert status == 400 and "another group's prefix" in words, words
+    code = root("POST devices/groups/code?name=short")["code"]
+    assert "another group's prefix" in edge_agent.enroll(tmp_path, store.endpoint, code, "--name", "0").stderr
+    for name, group in ("east1", "acme"), ("inner", "eastern"), ("01", "short"):
+        root("POST devices", {"name": name, "group": group})
+        root(f"DELETE devices?name={name}")
+    for group in groups:
+        root(f"DELETE devices/groups?name={group}")
+
+
 def test_requests_for_recordings_are_shown_by_their_targets(acme, root):
     targets = [("device", "a1"), ("device", "b1"), ("group", "acme"), ("group", "bolt")]
     a1, b1, of_acme, of_bolt = (root("POST devices/fetches", {**PERIOD, kind: name})["id"] for kind, name in targets)
