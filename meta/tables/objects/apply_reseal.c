@@ -4,7 +4,7 @@
 #include "meta/tables/history/apply_backup.h"
 #include "meta/tables/objects/version_order.h"
 #include "meta/tables/replication/apply_lock_setter.h"
-#include "meta/tables/replication/meta_reseal.h"
+#include "meta/tables/replication/command_link.h"
 
 struct target {
     uint64_t bucket;

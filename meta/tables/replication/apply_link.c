@@ -21,7 +21,6 @@
 #include "meta/tables/buckets/command_record.h"
 #include "meta/tables/replication/apply_lock_setter.h"
 #include "meta/tables/replication/apply_rule_lock.h"
-#include "meta/tables/replication/meta_reseal.h"
 
 #define BEHIND ((uint64_t)INT64_MAX)
 

@@ -86,6 +86,9 @@ enum meta_owed_what {
     META_OWED_SHARED = 64,
     /* The removed version's id was chosen by another site. */
     META_OWED_BROUGHT = 128,
+    /* The version has other bytes than the remote may have got. A removal uses
+     * this bit as META_OWED_REPLICA. */
+    META_OWED_RESEALED = 32,
     /* The version was a delete marker or a noncurrent version when the scan of
      * existing objects queued it. This flag is used only together with
      * META_OWED_WALK. */

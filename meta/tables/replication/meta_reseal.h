@@ -13,10 +13,6 @@ struct err;
 struct meta;
 struct meta_object;
 
-/* The bit of enum meta_owed_what which says that a version has other bytes than
- * the remote may have got. In a removal, it is META_OWED_REPLICA. */
-constexpr unsigned META_OWED_RESEALED = 32;
-
 /* Counts the reseals of keys below @prefix that the bucket's queues hold. Those
  * under a disabled rule count only if @with_parked. */
 [[nodiscard]] int meta_reseals_owed(struct meta *m, const char *bucket,
