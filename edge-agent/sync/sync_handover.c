@@ -266,7 +266,10 @@ static int empty_cache(const char *data, struct err *err)
         dir != nullptr || errno == ENOENT ? 0 : err_errno(err, "%s", path);
 
     for (struct dirent *e; dir != nullptr && (e = readdir(dir)) != nullptr;) {
-        if (e->d_name[0] != '.' && unlinkat(dirfd(dir), e->d_name, 0) != 0) {
+        const int fd = dirfd(dir);
+
+        CHECK(fd >= 0);
+        if (e->d_name[0] != '.' && unlinkat(fd, e->d_name, 0) != 0) {
             code = err_errno(err, "empty %s", path);
         }
     }

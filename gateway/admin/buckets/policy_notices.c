@@ -348,9 +348,10 @@ static void check_store(struct request *r, const struct meta_bucket *bucket,
         notices_add(
             r, "the policy enables versioning and Object Lock permanently");
     }
-    if (new != NULL) {
-        check_zones(r, bucket, new);
+    if (new == nullptr) {
+        return;
     }
+    check_zones(r, bucket, new);
     if (store_policy_has_patterns(new)) {
         pattern_guard_notice(r, new->bucket);
     }

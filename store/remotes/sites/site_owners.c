@@ -222,7 +222,7 @@ static void correct_present(const struct site_state *s,
     const struct site_item *change = site_find(record, thing->name);
     const struct site_item *item = change != nullptr ? change : stored, *old;
 
-    if (!site_exists(item)) {
+    if (item == nullptr || !site_exists(item)) {
         return;
     }
     /* After a rename, @item names other owners than @thing. */
