@@ -5,9 +5,11 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/s3/key_scope.h"
 #include "meta/meta_core.h"
 #include "meta/propose.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/erasures/command_erase.h"
 
 /* ---- remotes ---- */
 
@@ -453,6 +455,17 @@ int meta_owes_versions(struct meta *m, const char *bucket, uint64_t time_ms,
     return rc;
 }
 
+static bool may_select(sqlite3_stmt *row, const char *key)
+{
+    char *text = meta_column_text(row, 4);
+    const struct key_scope keys = {text,
+                                   column_u64(row, 3) == META_ERASE_PATTERN};
+    bool may = key_scope_has(keys, key);
+
+    free(text);
+    return may;
+}
+
 /* It reads from the newest back, so a replica that did not wait costs a row. */
 int meta_erasures_since(struct meta *m, const char *bucket, const char *key,
                         uint64_t time_ms, uint64_t **out, size_t *count,
@@ -460,15 +473,14 @@ int meta_erasures_since(struct meta *m, const char *bucket, const char *key,
 {
     struct query q =
         meta_query(meta_first(m), err,
-                   SQL("SELECT id, created, bucket = ?1 AND (length(key) = 0"
-                       " OR key = substr(?2, 1, length(key)))"
+                   SQL("SELECT id, created, bucket = ?1, selector, key"
                        " FROM erasure ORDER BY id DESC",
-                       STRING(bucket), STRING_BLOB(key)));
+                       STRING(bucket)));
 
     *out = NULL;
     *count = 0;
     while (query_next(&q) && column_u64(q.row, 1) >= time_ms) {
-        if (column_u64(q.row, 2) != 0) {
+        if (column_u64(q.row, 2) != 0 && may_select(q.row, key)) {
             *out = mem_realloc(*out, (*count + 1) * sizeof **out);
             (*out)[(*count)++] = column_u64(q.row, 0);
         }

@@ -8,12 +8,15 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
+#include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/objects/meta_arrivals.h"
 #include "meta/tables/objects/meta_cursor.h"
+#include "meta/tables/replication/meta_link.h"
 #include "tests/lib/partitions.h"
 #include "tests/lib/random_scope.h"
 
@@ -219,12 +222,43 @@ static void arrivals_read_one_row_of_a_folder_that_is_skipped(void **)
     store_free(&s);
 }
 
+static size_t count_erasures(struct meta *m, const char *bucket,
+                             const char *key)
+{
+    uint64_t *ids;
+    size_t count;
+
+    assert_int_equal(meta_erasures_since(m, bucket, key, 0, &ids, &count, NULL),
+                     0);
+    free(ids);
+    return count;
+}
+
+static void a_key_finds_the_erasure_whose_pattern_matches_it(void **)
+{
+    const struct command_erase e = {
+        bytes_of("b"), META_ERASE_PATTERN, bytes_of("f/*/cam/"), 1,
+        bytes_of(""),  bytes_of(""),       bytes_of(""),         bytes_of("")};
+    struct store s = store_new(1);
+    struct buf command = {};
+
+    assert_int_equal(bucket_create(s.m, "b"), 0);
+    COMMAND(&command, ERASE_REQUEST, .erase = e, .time_ms = 7);
+    assert_int_equal(meta_propose_wait(s.m, &command, NULL, NULL), 0);
+    assert_int_equal(count_erasures(s.m, "b", "f/d/cam/1"), 1);
+    assert_int_equal(count_erasures(s.m, "b", "f/d/log/1"), 0);
+    assert_int_equal(count_erasures(s.m, "other", "f/d/cam/1"), 0);
+    buf_free(&command);
+    store_free(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_walk_goes_on_where_a_page_ends),
         cmocka_unit_test(every_walk_finds_just_what_a_pattern_matches),
         cmocka_unit_test(arrivals_read_one_row_of_a_folder_that_is_skipped),
+        cmocka_unit_test(a_key_finds_the_erasure_whose_pattern_matches_it),
         cmocka_unit_test(a_stopped_walk_is_not_complete),
         cmocka_unit_test(a_failure_is_not_the_end),
         cmocka_unit_test(only_a_bucket_that_was_read_is_empty),
