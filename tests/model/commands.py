@@ -4,8 +4,8 @@
 READING_VERBS = {"ls", "show", "verify"}
 READING = {
     "access can", "access who", "audit export", "cat", "clock", "completion bash", "completion fish",
-    "completion zsh", "diagnose", "du", "edge fetches", "edge groups", "edge keygen", "edge sign", "event refused", "explain",
-    "find", "identity add", "move status", "open", "policy check", "policy diff", "policy dry-run",
+    "completion zsh", "diagnose", "du", "edge fetches", "edge groups", "edge keygen", "edge rollouts", "edge sign",
+    "event refused", "explain", "find", "identity add", "move status", "open", "policy check", "policy diff", "policy dry-run",
     "policy explain", "policy template encrypted", "policy template expiring", "policy template personal",
     "policy template records", "provider test", "proxy", "readings", "receipt get", "receipt key", "seal", "share",
     "simulate", "stat", "status", "support", "trace", "usage", "help", "man", "version",
@@ -24,5 +24,6 @@ EXCUSED = {
         "provider add", "provider set", "provider map", "provider unmap", "provider sign-out", "provider rm"},
     "No history has a remote with HTTPS.": {"remote trust"},
     "No history has a target that refuses events.": {"event retry", "event drop"},
+    "No history reflashes a device. tests/e2e/fleet/test_names.py has it.": {"edge approve"},
     "No history has signed programs.": {"edge update"},
 }
