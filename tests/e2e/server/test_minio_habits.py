@@ -370,7 +370,8 @@ def test_a_webhook_hears_no_metadata_of_an_erased_version(hooked, tmp_path):
         restore(server, tmp_path / backup)
     s3.put_object_tagging(**held, Tagging={"TagSet": []})
     [(_, _, message)] = heard(receiver, 1)
-    assert message["Records"][0]["s3"]["object"]["userMetadata"] == {"content-type": "binary/octet-stream"}
+    about = message["Records"][0]["s3"]["object"]
+    assert about["versionId"] == held["VersionId"] and "userMetadata" not in about
 
 
 def test_a_webhook_follows_its_variables_and_gets_minios_messages(hooked):
