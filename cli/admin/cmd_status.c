@@ -425,8 +425,9 @@ static void print_verdict(const struct json_node *json,
     if (worst == NULL) {
         puts("Health     The store is healthy.");
     } else {
-        answer_print(worst,
-                     "Health     The store is NOT healthy ({severity}).");
+        answer_print(worst, "Health     The store is NOT healthy ({severity})");
+        answer_print_if(json, "serves?", ", but reads and writes go on");
+        putchar('.');
         answer_print_set(worst, " {title}");
         putchar('\n');
     }

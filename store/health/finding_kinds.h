@@ -179,6 +179,7 @@ KIND(rebuild_lacks_space, "rebuild-lacks-space", DEGRADED, SPACE,
          "bring back what is down, add drives, enlarge disks, or delete "
          "objects");
 KIND(loss_not_absorbed, "loss-not-absorbed", ADVICE, NO_CHECK,
+     .is_private = true,
      .title = "There is too little free space to rebuild a lost server.",
      .todo =
          "add drives to the other servers, or be ready to replace a server at "

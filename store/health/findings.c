@@ -308,6 +308,7 @@ static void judge_frontend(const struct measured_server *s, struct findings *f)
 static void judge_credentials(const struct measured *m, struct findings *f)
 {
     const struct measured_server *first = NULL;
+    char one[MEASURED_SERVER_TEXT], other[MEASURED_SERVER_TEXT];
 
     for (size_t i = 0; i < m->server_count; i++) {
         const struct measured_server *s = &m->servers[i];
@@ -317,8 +318,9 @@ static void judge_credentials(const struct measured *m, struct findings *f)
         first = first != NULL ? first : s;
         if (s->record.root_keys_mark != first->record.root_keys_mark) {
             add(f, &root_credentials_differ, 0,
-                "servers %u and %u accept different key pairs for root",
-                first->id, s->id);
+                "%s and %s accept different key pairs for root",
+                measured_server_text(m, first->id, one),
+                measured_server_text(m, s->id, other));
             return;
         }
     }
@@ -475,6 +477,7 @@ static void judge_space(const struct measured *m, const struct totals *t,
                         struct findings *f)
 {
     char size[TEXT_SIZE_MAX], delay[TYPED_WORDS_MAX];
+    char server[MEASURED_SERVER_TEXT];
 
     if (m->lacks_write_quorum && !has_drive(m, CONDITION_AWAITED)) {
         add(f, &writes_refused, 0,
@@ -495,8 +498,8 @@ static void judge_space(const struct measured *m, const struct totals *t,
             text_size_human(m->layout.lacking_bytes, size));
     } else if (m->layout.unabsorbed_bytes > 0) {
         add(f, &loss_not_absorbed, 0,
-            "if server %u were lost, the others would need %s more",
-            m->layout.unabsorbed_server,
+            "if %s were lost, the others would need %s more",
+            measured_server_text(m, m->layout.unabsorbed_server, server),
             text_size_human(m->layout.unabsorbed_bytes, size));
     }
     judge_fullest_drive(m, f);
@@ -520,10 +523,12 @@ static void judge_shards(const struct measured *m, const struct totals *t,
     if (m->layout.groups_lost > 0) {
         shards.chunks_lost = MAX(shards.chunks_lost, t->outage_chunks);
     }
-    redundancy_judge(&shards, r);
+    redundancy_judge(&shards, m, r);
     f->chunks_lost = shards.chunks_lost;
     if (r->state != REDUNDANCY_COMPLETE) {
-        add(f, kinds[r->state], 0, "%s", r->says)->todo = r->todo;
+        struct finding *added = add(f, kinds[r->state], 0, "%s", r->says);
+        added->todo = r->todo;
+        added->is_private = r->names_server;
     }
 }
 
@@ -597,6 +602,20 @@ static bool any_server_serves(const struct measured *m,
     return false;
 }
 
+/* In doubt it returns false, although requests may well succeed. */
+static bool serves(const struct measured *m, const struct totals *t,
+                   const struct findings *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if (f->items[i].severity == SEVERITY_CRITICAL ||
+            f->items[i].fails_server) {
+            return false;
+        }
+    }
+    return t->led > 0 && t->full == 0 && !m->lacks_write_quorum &&
+           m->layout.groups_lost == 0;
+}
+
 /* Within a severity, causes stay before their effects. */
 static void sort_by_severity(struct findings *f)
 {
@@ -645,6 +664,7 @@ void findings_judge(const struct measured *m, struct findings *out)
             out->items[i].severity = SEVERITY_CRITICAL;
         }
     }
+    out->serves = serves(m, &t, out);
     sort_by_severity(out);
 }
 

@@ -55,6 +55,7 @@ struct finding {
 struct findings {
     struct finding *items; /* the most severe first */
     size_t count;
+    bool serves; /* reads and writes succeed at every server that answers */
     struct redundancy redundancy;
     uint64_t chunks_lost;
     struct proof_report proof;

@@ -326,3 +326,16 @@ void measured_free(struct measured *m)
     map_list_free(&m->maps);
     meta_registry_free(&m->registry);
 }
+
+const char *measured_server_text(const struct measured *m, uint32_t id,
+                                 char out[MEASURED_SERVER_TEXT])
+{
+    snprintf(out, MEASURED_SERVER_TEXT, "server %u", id);
+    for (size_t i = 0; i < m->server_count; i++) {
+        const struct measured_server *s = &m->servers[i];
+        if (s->id == id && s->name[0] != '\0') {
+            snprintf(out, MEASURED_SERVER_TEXT, "server %s", s->name);
+        }
+    }
+    return out;
+}

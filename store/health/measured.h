@@ -74,4 +74,9 @@ struct service_record measured_service(struct store *store);
 void measured_gather(struct store *store, struct measured *out);
 void measured_free(struct measured *m);
 
+constexpr size_t MEASURED_SERVER_TEXT = sizeof "server " + META_NAME_MAX;
+/* Returns "server NAME", with the number instead of a name that @m lacks. */
+const char *measured_server_text(const struct measured *m, uint32_t id,
+                                 char out[MEASURED_SERVER_TEXT]);
+
 #endif

@@ -8,6 +8,8 @@
 
 #include "cluster/survey.h"
 
+struct measured;
+
 /* From the best to the worst. */
 enum redundancy_state {
     REDUNDANCY_COMPLETE,
@@ -17,16 +19,19 @@ enum redundancy_state {
     REDUNDANCY_LOST,      /* chunks cannot be read */
 };
 
-#define REDUNDANCY_SAYS_MAX 160
+#define REDUNDANCY_SAYS_MAX 256
 
 struct redundancy {
     enum redundancy_state state;
     const char *name; /* of the state */
     /* One sentence, which names no bucket, key or path. */
     char says[REDUNDANCY_SAYS_MAX];
+    bool names_server;
     const char *todo; /* "" if the state is REDUNDANCY_COMPLETE */
 };
 
-void redundancy_judge(const struct survey *s, struct redundancy *out);
+/* @m gives the servers' names. */
+void redundancy_judge(const struct survey *s, const struct measured *m,
+                      struct redundancy *out);
 
 #endif

@@ -28,7 +28,58 @@ static void put_tolerance(struct tolerance t, const char *suffix,
     }
 }
 
-void survival_text_summary(const struct survival *s, struct buf *out)
+/* Writes "while NAME is away", or returns false if all have answered. */
+static bool put_absence(const struct survival_facts *f, struct buf *out)
+{
+    const struct survival_server *first = nullptr;
+    unsigned count = 0;
+
+    for (size_t i = 0; i < f->server_count; i++) {
+        if (!f->servers[i].answered && count++ == 0) {
+            first = &f->servers[i];
+        }
+    }
+    if (count == 0) {
+        return false;
+    }
+    buf_printf(out, "while %s",
+               first->name != nullptr ? first->name : "a server");
+    if (count > 1) {
+        buf_printf(out, " and %u more", count - 1);
+    }
+    buf_str(out, count > 1 ? " are away" : " is away");
+    return true;
+}
+
+static void put_doubt(const struct survival_facts *f, const struct survival *s,
+                      struct buf *out)
+{
+    [[gnu::cleanup(buf_free)]] struct buf absence = {};
+    const bool is_absent = put_absence(f, &absence);
+
+    CHECK(s->is_uncertain);
+    if (is_absent && s->layout_spares_a_drive) {
+        buf_printf(out,
+                   "a further drive failure only if no shard is missing, which "
+                   "is unknown %s",
+                   (const char *)absence.data);
+    } else if (is_absent) {
+        buf_printf(out,
+                   "no further failure %s: the next drive that fails may lose "
+                   "data",
+                   (const char *)absence.data);
+    } else if (s->layout_spares_a_drive) {
+        buf_str(
+            out,
+            "nothing for certain until all shards are checked and repaired");
+    } else {
+        buf_str(out,
+                "nothing for certain: the next drive that fails may lose data");
+    }
+}
+
+void survival_text_summary(const struct survival_facts *f,
+                           const struct survival *s, struct buf *out)
 {
     bool needs_all_servers = s->is_distributed && s->store.servers == 0;
 
@@ -36,15 +87,8 @@ void survival_text_summary(const struct survival *s, struct buf *out)
         buf_str(out, "nothing more: some objects are unreadable already");
         return;
     }
-    if (s->is_uncertain && s->layout_spares_a_drive) {
-        buf_str(
-            out,
-            "nothing for certain until all shards are checked and repaired");
-        return;
-    }
     if (s->is_uncertain) {
-        buf_str(out,
-                "nothing for certain: the next drive that fails may lose data");
+        put_doubt(f, s, out);
         return;
     }
     if (s->store.drives == 0) {
@@ -322,7 +366,7 @@ void survival_text_json(const struct survival_facts *f,
 {
     struct buf summary = {0}, restore = {0};
 
-    survival_text_summary(s, &summary);
+    survival_text_summary(f, s, &summary);
     survival_text_restore(s, &restore);
     json_write_object(w, "survives");
     json_write_u64(w, "drives", s->store.drives);

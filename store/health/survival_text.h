@@ -1,5 +1,5 @@
 /* survival_text.h: the words for what a store survives. `godwit status` and the
- * console show them as they are. They name no machine, folder or bucket.
+ * console show them as they are. They name no folder or bucket.
  *
  * Threads: any; the functions are pure, and append to @out.
  */
@@ -16,7 +16,8 @@ void survival_text_json(const struct survival_facts *f,
                         const struct survival *s, struct json_writer *w);
 
 /* Continues "It survives", as in "2 drive failures, but no disk failure". */
-void survival_text_summary(const struct survival *s, struct buf *out);
+void survival_text_summary(const struct survival_facts *f,
+                           const struct survival *s, struct buf *out);
 /* Says in a sentence whether the drives can replace all data folders. */
 void survival_text_restore(const struct survival *s, struct buf *out);
 /* Continues "The data", for the objects alone. */

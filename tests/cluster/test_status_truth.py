@@ -77,7 +77,7 @@ def test_after_a_kill_no_server_is_well_until_all_have_checked(three):
     said = killed.cli("status")
     assert said.returncode == 1
     assert "SHARDS     the check for missing shards" in said.stdout
-    assert "on server 2\n" in said.stdout
+    assert f"on server {killed.admin('status')['cluster']['servers'][1]['name']}\n" in said.stdout
     assert killed.cli("status", "--json").returncode == 0
     assert slow.cli("job", "resume", "mender").returncode == 0
     History(three, 3).check()

@@ -183,6 +183,7 @@ void admin_findings_json(struct store *store, const struct health *health,
     const struct findings *found = &health->found;
     const struct survey *shards = &health->measured.shards;
 
+    json_write_bool(w, "serves", found->serves);
     json_write_object(w, "redundancy");
     json_write_text(w, "state", found->redundancy.name);
     json_write_text(w, "says", found->redundancy.says);

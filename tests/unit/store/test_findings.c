@@ -85,6 +85,53 @@ static void a_healthy_store_has_no_finding(void **state)
     expect("", "");
 }
 
+static bool serves(void)
+{
+    struct findings f;
+
+    findings_judge(&m, &f);
+    const bool result = f.serves;
+
+    findings_free(&f);
+    make_healthy(NULL);
+    return result;
+}
+
+static void service_is_promised_only_on_evidence(void **state)
+{
+    (void)state;
+    lose_record(2, RECORD_SILENT);
+    assert_true(serves());
+    for (size_t i = 0; i < SERVERS; i++) {
+        servers[i].record.has_leader = false;
+    }
+    assert_false(serves());
+    m.lacks_write_quorum = true;
+    drives[0].condition = CONDITION_AWAITED;
+    assert_false(serves());
+    m.layout.groups_lost = 1;
+    assert_false(serves());
+    m.shards.chunks_lost = 1;
+    assert_false(serves());
+    second->data_folder.refuses_writes = true;
+    assert_false(serves());
+    second->service.phase = PHASE_STOPPING;
+    assert_false(serves());
+}
+
+static void a_name_of_a_server_needs_a_signature(void **state)
+{
+    struct findings f;
+
+    (void)state;
+    strcpy(servers[2].name, "s3");
+    m.shards.silent = (struct survey_servers){1, 3};
+    findings_judge(&m, &f);
+    assert_true(f.items[0].is_private);
+    findings_free(&f);
+    expect("degraded shards-missing 0;", "server s3 did not answer");
+}
+
 static void a_missing_record_is_a_finding(void **state)
 {
     (void)state;
@@ -335,7 +382,7 @@ static void root_keys_that_differ_are_advice(void **state)
     expect("", "");
     servers[0].record.root_keys_mark = 7;
     second->root_keys_mark = 8;
-    expect("advice root-credentials-differ 0;", "servers 1 and 2");
+    expect("advice root-credentials-differ 0;", "server 1 and server 2");
 }
 
 static void a_record_may_grow_but_not_end_early(void **state)
@@ -369,6 +416,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_healthy_store_has_no_finding),
+        TEST(service_is_promised_only_on_evidence),
+        TEST(a_name_of_a_server_needs_a_signature),
         TEST(a_missing_record_is_a_finding),
         TEST(a_servers_fault_is_critical_if_no_other_one_serves),
         TEST(a_stalled_catalogue_fails_its_server),

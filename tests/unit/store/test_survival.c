@@ -79,7 +79,7 @@ static void expect(const char *summary, const char *const *words)
     struct buf said = {0}, all = {0};
     struct json_writer w = json_write_start(&all);
 
-    survival_text_summary(&s, &said);
+    survival_text_summary(&facts, &s, &said);
     assert_string_equal((const char *)said.data, summary);
     survival_text_json(&facts, &s, &w);
     json_write_finish(&w);
@@ -168,7 +168,16 @@ static void in_doubt_nothing_is_promised(void **state)
     expect(nothing, STRINGS(zeros, "is reduced"));
     build(3, 6);
     servers[2].answered = false;
-    expect(nothing, STRINGS(zeros, "loses its quorum"));
+    servers[2].name = "s3";
+    expect(
+        "a further drive failure only if no shard is missing, which is unknown "
+        "while s3 is away",
+        STRINGS(zeros, "loses its quorum"));
+    drives[2].flags = drives[5].flags = 0;
+    expect(
+        "no further failure while s3 is away: the next drive that fails may "
+        "lose data",
+        STRINGS(zeros));
     build(1, 6);
     facts.shards.chunks_queued = 1;
     drives[0].flags = 0;
