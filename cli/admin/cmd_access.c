@@ -45,6 +45,7 @@ static void print_who(const struct json_node *json)
         print_right(p, "read");
         print_right(p, "write");
         print_right(p, "delete");
+        print_right(p, "list");
     }
     summary_end();
     if (answer_bool(json, "object_acls")) {
@@ -86,7 +87,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
 static const struct cli_verb verbs[] = {
     {"who s3://BUCKET[/KEY]",
      "List everybody who may read, write or delete an object. You can also "
-     "name a bucket, or a prefix that ends with a slash."},
+     "name a prefix that ends with a slash, or a bucket, for which it also "
+     "shows who may list."},
     {"can USER ACTION RESOURCE",
      "Answer yes or no, with the rule that decides. USER is a user, a role "
      "such as /role:backup, device/NAME, an access key, root or anonymous. "

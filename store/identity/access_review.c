@@ -40,7 +40,8 @@ static const char *const people_keys[] = {
 static const char *const actions[REVIEW_DEEDS][4] = {
     {"s3:GetObject", "s3:GetObjectVersion"},
     {"s3:PutObject", "s3:ReplicateObject"},
-    {"s3:DeleteObject", "s3:DeleteObjectVersion", "s3:ReplicateDelete"}};
+    {"s3:DeleteObject", "s3:DeleteObjectVersion", "s3:ReplicateDelete"},
+    {"s3:ListBucket", "s3:ListBucketVersions"}};
 
 struct review {
     struct store *store;
@@ -48,6 +49,7 @@ struct review {
     review_fn *fn;
     void *arg;
     struct buf older; /* blobs: attributes with the ACLs of older versions */
+    struct access_keys *without_prefix; /* of a listing of the whole bucket */
 };
 
 /* A role stands for all its sessions, and a person for all who sign in. */
@@ -95,6 +97,32 @@ static struct review_right judge_right(const struct review *r,
     return right;
 }
 
+/* Listing is an action on the bucket. A condition limits it to some keys. */
+static struct review_right right_to_list(const struct review *r,
+                                         const struct access_user *u)
+{
+    struct access_question q = *r->place;
+    struct review_right right = {};
+
+    if (!q.any_key || q.key[0] != '\0') {
+        return right;
+    }
+    q.user = u;
+    q.key = nullptr;
+    q.any_key = false;
+    q.keys = nullptr;
+    for (const char *const *a = actions[REVIEW_LIST];
+         *a != nullptr && right.action == nullptr; a++) {
+        q.action = (struct decision_action){.name = *a};
+        right = judge_right(r, q);
+    }
+    if (right.conditional) {
+        q.keys = r->without_prefix;
+        right.some_keys = !judge_open(r->store, q, true).allow;
+    }
+    return right;
+}
+
 static struct review_right right_of(const struct review *r,
                                     const struct access_user *u,
                                     enum review_deed deed)
@@ -132,7 +160,9 @@ static void report(const struct review *r, const struct access_user *u,
     bool any = false;
 
     for (int deed = 0; deed < REVIEW_DEEDS; deed++) {
-        line.rights[deed] = right_of(r, u, (enum review_deed)deed);
+        line.rights[deed] = deed == REVIEW_LIST
+                                ? right_to_list(r, u)
+                                : right_of(r, u, (enum review_deed)deed);
         any = any || line.rights[deed].action != NULL;
     }
     if (any) {
@@ -274,6 +304,8 @@ int access_review(struct store *store, const struct access_question *place,
     struct review r = {.store = store, .place = place, .fn = fn, .arg = arg};
     int rc = place->any_key ? 0 : read_older(&r, err);
 
+    r.without_prefix = mem_alloc(sizeof *r.without_prefix);
+    access_keys_add(r.without_prefix, "s3:prefix", "");
     if (rc == 0) {
         report(&r, NULL, "anonymous", "anonymous");
         report_loaded(&r, 0, access_root(store), "root", "root");
@@ -281,6 +313,7 @@ int access_review(struct store *store, const struct access_question *place,
     }
     rc = rc == 0 ? review_people(&r, err) : rc;
     rc = rc == 0 ? review_devices(&r, err) : rc;
+    free(r.without_prefix);
     buf_free(&r.older);
     return rc;
 }

@@ -1,4 +1,4 @@
-/* access_review.h: who may read, write or delete at a place, and why.
+/* access_review.h: who may read, write, delete or list at a place, and why.
  *
  * Threads: any that may block.
  */
@@ -9,7 +9,13 @@
 
 struct err;
 
-enum review_deed { REVIEW_READ, REVIEW_WRITE, REVIEW_DELETE, REVIEW_DEEDS };
+enum review_deed {
+    REVIEW_READ,
+    REVIEW_WRITE,
+    REVIEW_DELETE,
+    REVIEW_LIST,
+    REVIEW_DEEDS
+};
 
 struct review_right {
     const char *action; /* NULL: no action of this deed is allowed */
@@ -28,7 +34,8 @@ typedef void review_fn(void *arg, const struct review_line *line);
 
 /* Calls @fn for each principal that has any right at @place, which is a
  * question without a caller and an action. If its @any_key is set, its key is a
- * prefix. Its keys apply only to reading. Returns ERR_LIMIT if the
+ * prefix. Its keys apply only to reading. Only a whole bucket has the right to
+ * list. Returns ERR_LIMIT if the
  * versions of an object have too many different ACLs. */
 int access_review(struct store *store, const struct access_question *place,
                   review_fn *fn, void *arg, struct err *err);

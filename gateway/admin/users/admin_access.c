@@ -127,7 +127,8 @@ static void put_decision(struct json_writer *w, const struct decision *d)
 
 static void put_line(void *writer, const struct review_line *line)
 {
-    static const char *const deeds[REVIEW_DEEDS] = {"read", "write", "delete"};
+    static const char *const deeds[REVIEW_DEEDS] = {"read", "write", "delete",
+                                                    "list"};
     struct json_writer *w = writer;
 
     json_write_object(w, NULL);
