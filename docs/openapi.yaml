@@ -527,12 +527,12 @@ paths:
     get:
       operationId: AdminAccessWho
       tags: [users]
-      summary: Who may read, write or delete at a place, and by which rule
+      summary: Who may read, write, delete or list at a place, and by which rule
       parameters:
         - {name: resource, in: query, required: true, description: "s3://BUCKET, s3://BUCKET/PREFIX/ or s3://BUCKET/KEY", schema: {type: string}}
       responses:
         "200":
-          description: Everybody who has at least one of the three rights
+          description: Everybody who has at least one of these rights. Only a whole bucket has the right to list
           content: {application/json: {schema: {$ref: "#/components/schemas/AccessWho"}}}
         "404": {$ref: "#/components/responses/Error"}
   /-/access/can:
@@ -1193,6 +1193,7 @@ paths:
       summary: Linked buckets, and what they still owe
       parameters:
         - {name: review, in: query, description: "Only this bucket", schema: {type: string}}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Give the notices that removing its link would. Only with review", schema: {type: boolean}}
       responses:
         "200":
           description: "docs/operate/LINKS.md"
@@ -1923,6 +1924,7 @@ paths:
       summary: Devices, by name
       parameters:
         - {name: name, in: query, description: "Only this one. Not with after", schema: {type: string}}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Give the notices that removing it would. Only with name", schema: {type: boolean}}
         - {name: group, in: query, description: "Only the devices of this group", schema: {type: string}}
         - {name: after, in: query, schema: {type: string}}
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
@@ -2523,6 +2525,7 @@ components:
         version: {type: string}
         uptime_s: {$ref: "#/components/schemas/Count"}
         ready: {type: boolean, description: "Are requests served here?"}
+        serves: {type: boolean, description: "Whatever the findings are, reads and writes succeed at every server that answers. False in doubt"}
         unready: {type: string, description: "Why not, as /-/ready says it; empty when they are"}
         removed: {type: boolean, description: "From the cluster"}
         standing: {type: string, enum: [live, restored, copied, drill], description: "Only the live store changes anything outside itself"}
@@ -3024,6 +3027,7 @@ components:
               read: {$ref: "#/components/schemas/AccessRight"}
               write: {$ref: "#/components/schemas/AccessRight"}
               delete: {$ref: "#/components/schemas/AccessRight"}
+              list: {$ref: "#/components/schemas/AccessRight"}
     NewKey:
       type: object
       required: [name, canonical_id, access_key, secret_key]
@@ -3356,6 +3360,8 @@ components:
         interim_of: {type: integer, description: "Of an interim receipt: the id of its erasure"}
         start_ms: {type: integer, description: "In a large store: when the removal of a finished erasure's traces will start; 0 if it does not wait for a time"}
         waiting: {type: string, description: "What keeps a finished erasure's bytes or traces from being wiped; or empty"}
+        replicas: {enum: [none, sent, unknown, pending], description: "What the catalogue knows without asking a remote. Pending: the link has yet to send erased versions of this time. Unknown: the bucket has had a destination that its link does not send this erasure to, or it was deleted and may have had one. Sent: it owes nothing"}
+        replicas_may_remain: {type: array, items: {type: string}, description: "The destinations, if replicas is pending or unknown"}
         paused_job: {type: string, description: "The job for its next step, if the server that is asked has paused it; or empty"}
         clean: {type: boolean, description: "On every server: there is a receipt"}
         unclean: {type: array, items: {type: integer}}

@@ -242,6 +242,11 @@ static void print_state(const struct json_node *e)
     } else if (done) {
         print_clean(e);
     }
+    if (answer_is(e, "replicas?", "pending")) {
+        printf("; replicas remain until the link has sent the erasure");
+    } else if (answer_is(e, "replicas?", "unknown")) {
+        printf("; replicas may remain where the bucket was linked to");
+    }
     answer_print_set(e, "; the job {paused_job?} is paused at this server");
     answer_print_if(e, "interim?", "; interim receipt {interim:n}");
     answer_print_if(e, "interim_of?", "; a part of erasure {interim_of:n}");

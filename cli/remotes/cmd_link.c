@@ -19,6 +19,7 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/remotes/links/link_check.h"
+#include "store/remotes/links/link_receipt.h"
 #include "store/remotes/links/link_rights.h"
 
 #define LOOK_MIN_MS 50 /* between looks at a running check; it doubles */
@@ -471,6 +472,10 @@ static int remove_link(const struct options *o, struct s3_client *client,
                 kept);
     }
     if (rc == 0) {
+        const char *abandoned =
+            http_response_header(&response, LINK_ABANDONED_HEADER);
+
+        warnings_show(abandoned != nullptr ? abandoned : "");
         result_texts(o->common.json,
                      STRINGS("bucket", bucket, "other_half", kept));
     }

@@ -666,6 +666,10 @@ static const char *const claims =
     " since INTEGER NOT NULL, asked INTEGER NOT NULL, address TEXT NOT NULL,"
     " PRIMARY KEY (name, fingerprint)) STRICT, WITHOUT ROWID;";
 
+/* Format 18. The bit is META_OWED_ERASED. */
+static const char *const owed_erasures =
+    "CREATE INDEX owed_erased ON owed (bucket, since) WHERE what & 16;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -687,7 +691,7 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&revocations, &rule_locks, &ledger},
     {&lock_setters, &fetches},
     {&proofs, &walks, &erased_copies, &migrations, &left_folders},
-    {&claims}};
+    {&claims, &owed_erasures}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -39,6 +39,7 @@
 #include "meta/tables/devices/meta_claim.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
+#include "store/erase/erase_numbers.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -471,6 +472,33 @@ static int put_devices(struct request *r, const char *from, const char *group,
     return device_walk_close(&walk);
 }
 
+/* A removal also shuts a device out, so nothing here may prevent it. */
+static void warn_of_removal(struct request *r, const char *name)
+{
+    [[gnu::cleanup(meta_device_free)]] struct meta_device d = {};
+    [[gnu::cleanup(buf_free)]] struct buf which = {};
+    struct erase_numbers ids = {};
+    struct err err = {};
+    int rc = meta_device_get(r->store->meta, name, &d, &err);
+
+    if (rc == 0) {
+        rc = device_erasures_all_unfinished(r->store, &d, &ids, &err);
+    }
+    if (rc != 0 && rc != ERR_NOT_FOUND) {
+        notices_add(r, "it is unknown whether %s has finished its erasures: %s",
+                    name, err.text);
+    }
+    if (rc != 0 || ids.count == 0) {
+        return;
+    }
+    erase_numbers_text(&ids, &which);
+    notices_add(r,
+                "the device %s may still keep recordings that %s cover%s, and "
+                "no receipt names a removed device; wipe it, or enrol it again "
+                "with the same name, bucket and prefix",
+                name, (const char *)which.data, ids.count == 1 ? "s" : "");
+}
+
 /* Lists up to ?max devices after ?after, of ?group if given; or only ?name. */
 int admin_devices(struct request *r, struct err *err)
 {
@@ -487,6 +515,9 @@ int admin_devices(struct request *r, struct err *err)
                       : 0;
     if (rc == 0) {
         rc = meta_claims_read(r->store->meta, name, r->time_ms, &claims, err);
+    }
+    if (rc == 0 && admin_boolean(r, "removal")) {
+        warn_of_removal(r, name);
     }
     json_write_u64(r->json, "now_ms", r->time_ms);
     json_write_array(r->json, "devices");
@@ -543,24 +574,6 @@ int admin_device_revoke(struct request *r, struct err *err)
     return admin_propose(r, name);
 }
 
-/* A removal also shuts a device out, so nothing here may prevent it. */
-static void warn_of_erasure(struct request *r, const char *name)
-{
-    struct meta_device d = {.policy = NULL};
-    struct err err = {{0}};
-    uint64_t id = 0;
-
-    if (meta_device_get(r->store->meta, name, &d, &err) == 0 &&
-        device_erasures_unfinished(r->store, &d, &id, &err) == 0 && id != 0) {
-        notices_add(r,
-                    "the device %s may still keep recordings that erasure %llu "
-                    "covers, and receipts no longer name it; wipe it, or enrol "
-                    "it again with the same name, bucket and prefix",
-                    name, (unsigned long long)id);
-    }
-    meta_device_free(&d);
-}
-
 int admin_device_remove(struct request *r, struct err *err)
 {
     const char *name = admin_param_text(r, "name");
@@ -569,7 +582,7 @@ int admin_device_remove(struct request *r, struct err *err)
     if (rc != 0) {
         return admin_device_error(r, rc, err);
     }
-    warn_of_erasure(r, name);
+    warn_of_removal(r, name);
     COMMAND(&r->command, DEVICE_REMOVE, .name = bytes_of(name));
     return admin_propose(r, name);
 }

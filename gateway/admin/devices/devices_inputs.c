@@ -55,6 +55,8 @@ constexpr uint64_t HOUR_MS = 3'600'000;
 ADMIN_INPUTS(AdminDevices,
     PARAMS(
         IN_TEXT("name", "Only this one", .without = "after"),
+        IN_BOOLEAN("removal", "Give the notices that removing it would",
+            .with = "name"),
         IN_TEXT("group", "Only the devices of this group"),
         IN_TEXT("after", ""),
         IN_NUMBER("max", "", 1, PAGE_MAX, .otherwise = PAGE_MAX)));

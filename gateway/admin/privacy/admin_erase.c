@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
@@ -143,6 +144,7 @@ static const char *paused_job(const struct store *store,
     return job_is_paused_by_operator(jobs_find(store->jobs, name)) ? name : "";
 }
 
+/* Leaves the object open. */
 static void erase_json(const struct request *r, const struct meta_erase *e,
                        const struct cleanness *c, uint64_t start_ms,
                        struct meta_shared shared, uint64_t interim)
@@ -174,7 +176,6 @@ static void erase_json(const struct request *r, const struct meta_erase *e,
     json_write_text(w, "waiting", waiting.len > 0 ? (char *)waiting.data : "");
     json_write_text(w, "paused_job", paused_job(r->store, e, c));
     cleanness_json(w, c, e->entry, e->shares, done && !waits);
-    json_write_end(w);
     buf_free(&waiting);
 }
 
@@ -323,11 +324,55 @@ static int put_left(struct request *r, const struct meta_erase *e, bool scan,
     return rc;
 }
 
+/* The outlooks of the buckets that an answer has met. It starts zeroed. */
+struct outlooks {
+    struct {
+        const char *bucket;
+        struct link_outlook *outlook;
+    } *items;
+    size_t count;
+};
+
+static void outlooks_free(struct outlooks *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        link_outlook_free(all->items[i].outlook);
+    }
+    free(all->items);
+}
+
+static int put_outlook(struct request *r, const struct meta_erase *e,
+                       struct outlooks *all, struct err *err)
+{
+    [[gnu::cleanup(
+        link_destinations_free)]] struct link_destinations places = {};
+    size_t i = 0;
+
+    while (i < all->count && strcmp(all->items[i].bucket, e->bucket) != 0) {
+        i++;
+    }
+    if (i == all->count) {
+        struct link_outlook *outlook = nullptr;
+        int rc = link_outlook_new(r->store, e->bucket, &outlook, err);
+
+        if (rc != 0) {
+            return rc;
+        }
+        all->items = array_grow(all->items, all->count++, sizeof *all->items);
+        all->items[i].bucket = e->bucket;
+        all->items[i].outlook = outlook;
+    }
+    json_write_text(r->json, "replicas",
+                    link_outlook_of(all->items[i].outlook, e, &places));
+    places_json(r->json, "replicas_may_remain", &places);
+    return 0;
+}
+
 /* Between the end of a pass and its interim receipt, the request is shown as
  * running. So whoever sees it blocked also sees that receipt. */
 static int put_erasure(struct request *r, const struct meta_erase *e,
                        const struct cleanness *c, uint64_t start_ms,
-                       struct err *err)
+                       struct outlooks *outlooks, struct err *err)
 {
     struct meta *m = r->store->meta;
     struct meta_erase shown = *e;
@@ -347,6 +392,10 @@ static int put_erasure(struct request *r, const struct meta_erase *e,
         shown.state = META_ERASE_RUNNING;
     }
     erase_json(r, &shown, c, start_ms, shared, interim);
+    if (rc == 0) {
+        rc = put_outlook(r, e, outlooks, err);
+    }
+    json_write_end(r->json);
     return rc;
 }
 
@@ -388,6 +437,7 @@ int admin_erasures(struct request *r, struct err *err)
     struct erase_pace pace = {.id = 0};
     uint64_t id = admin_number(r, "id"), after = admin_number(r, "after");
     uint64_t max = admin_number(r, "max");
+    [[gnu::cleanup(outlooks_free)]] struct outlooks outlooks = {};
     bool reachable = false;
     size_t count = 0;
     int rc;
@@ -418,7 +468,8 @@ int admin_erasures(struct request *r, struct err *err)
     }
     json_write_array(r->json, "erasures");
     for (size_t i = 0; i < count && rc == 0; i++) {
-        rc = put_erasure(r, &list[i], &c, start_of(&list[i], &pace), err);
+        rc = put_erasure(r, &list[i], &c, start_of(&list[i], &pace), &outlooks,
+                         err);
     }
     meta_erase_free_all(list, count);
     cleanness_free(&c);

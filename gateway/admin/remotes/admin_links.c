@@ -4,11 +4,13 @@
 #include "base/json/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/admin_input.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_replication.h"
 #include "store/remotes/guard/remote_identity.h"
 #include "store/remotes/links/link_backlog.h"
 #include "store/remotes/links/link_check.h"
+#include "store/remotes/links/link_receipt.h"
 #include "store/remotes/links/link_remote.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
@@ -85,6 +87,15 @@ int admin_links(struct request *r, struct err *err)
         return rc;
     }
     meta_bucket_free(&b);
+    if (admin_boolean(r, "removal")) {
+        struct buf abandoned = {};
+
+        rc = link_outlook_abandoned(r->store, review, &abandoned, err);
+        notices_take_lines(r, &abandoned);
+    }
+    if (rc != 0) {
+        return rc;
+    }
     json_write_array(r->json, "links");
     return link_backlog_each(r->store, review, show_link, r, err);
 }

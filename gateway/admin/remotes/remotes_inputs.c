@@ -97,7 +97,9 @@ ADMIN_INPUTS(AdminRemoteRemove, PARAMS(NAME));
 
 ADMIN_INPUTS(AdminLinks,
     PARAMS(
-        IN_TEXT("review", "Only this bucket")));
+        IN_TEXT("review", "Only this bucket"),
+        IN_BOOLEAN("removal", "Give the notices that removing its link would",
+            .with = "review")));
 
 ADMIN_INPUTS(AdminLinkCheck,
     PARAMS(

@@ -17,6 +17,7 @@
 #include "policy/metadata.h"
 #include "policy/store_policy.h"
 #include "store/documents/s3_attrs.h"
+#include "store/erase/erase_numbers.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 
@@ -322,6 +323,39 @@ int device_erasures_unfinished(struct store *store, const struct meta_device *d,
         return rc;
     }
     return find_first(store->meta, d, id, err);
+}
+
+int device_erasures_all_unfinished(struct store *store,
+                                   const struct meta_device *d,
+                                   struct erase_numbers *out, struct err *err)
+{
+    struct meta_kept kept = {};
+    uint64_t first = 0;
+    int rc = device_erasures_unfinished(store, d, &first, err);
+
+    if (rc != 0 || first == 0) {
+        return rc;
+    }
+    rc = meta_kept_local(store->meta, d->number, &kept, err);
+    const struct keep_mark mark = keep_mark_parse(kept.mark);
+
+    meta_kept_free(&kept);
+    if (rc != 0) {
+        return rc;
+    }
+    struct json_tree *settings = json_tree_of(d->settings);
+    struct keep_erasures *e = mem_alloc(sizeof *e);
+
+    rc = find_unconfirmed(store->meta, d->number, true, query_of(d, settings),
+                          e, err);
+    for (size_t i = 0; i < e->count && rc == 0; i++) {
+        if (e->items[i].id <= mark.locked_to || e->items[i].id > mark.upto) {
+            erase_numbers_add(out, e->items[i].id);
+        }
+    }
+    free(e);
+    json_tree_free(settings);
+    return rc;
 }
 
 bool device_erasures_admit(struct request *r)

@@ -17,6 +17,7 @@
 
 #include "fleet/keep_erasures.h"
 
+struct erase_numbers;
 struct meta_device;
 struct meta_erase;
 struct meta_erasures_query;
@@ -53,6 +54,12 @@ int device_erasures_left(struct store *store, uint64_t number,
  * Reading @d must have made the local copy of the catalogue current. */
 int device_erasures_unfinished(struct store *store, const struct meta_device *d,
                                uint64_t *id, struct err *err);
+
+/* The same, but adds all those erasures to @out, up to KEEP_ERASURES_MAX. */
+[[nodiscard]] int device_erasures_all_unfinished(struct store *store,
+                                                 const struct meta_device *d,
+                                                 struct erase_numbers *out,
+                                                 struct err *err);
 
 /* Returns true if the request's device has confirmed all erasures that concern
  * it. Otherwise it has replied. */

@@ -30,6 +30,7 @@
 #include "store/remotes/links/link_check.h"
 #include "store/remotes/links/link_destinations.h"
 #include "store/remotes/links/link_locks.h"
+#include "store/remotes/links/link_receipt.h"
 #include "store/remotes/links/link_remote.h"
 #include "store/remotes/links/link_rights.h"
 #include "store/remotes/moves/move.h"
@@ -670,8 +671,22 @@ static bool is_of_group(const struct request *r)
 
 bool s3_link_may_end(struct request *r)
 {
-    return !is_of_group(r) ||
-           reply_refuse(r, S3_InvalidRequest, GROUP_KEEPS_IT);
+    [[gnu::cleanup(buf_free)]] struct buf abandoned = {};
+    struct err err = {};
+
+    if (is_of_group(r)) {
+        return reply_refuse(r, S3_InvalidRequest, GROUP_KEEPS_IT);
+    }
+    /* Removing a link also stops a leak, so nothing here may prevent it. */
+    if (link_outlook_abandoned(r->store, r->bucket, &abandoned, &err) != 0) {
+        buf_str(&abandoned,
+                "it is unknown whether the link has sent its erasures");
+    }
+    if (abandoned.len > 0) {
+        reply_header_text(r, LINK_ABANDONED_HEADER,
+                          (const char *)abandoned.data);
+    }
+    return true;
 }
 
 static bool is_empty(struct request *r)

@@ -26,7 +26,8 @@ void s3_link_changed(struct request *r, const struct meta_bucket *before,
 
 /* These return false, after an error reply, if a site group forbids removing
  * the bucket's link, or deleting the bucket. An empty bucket may be deleted
- * once it has sent its last changes; the second waits a while for that. */
+ * once it has sent its last changes; the second waits a while for that. The
+ * first adds LINK_ABANDONED_HEADER to the reply. */
 bool s3_link_may_end(struct request *r);
 bool s3_link_may_delete(struct request *r);
 

@@ -10,6 +10,7 @@
 #include "meta/propose.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/erasures/command_erase.h"
+#include "meta/tables/replication/meta_owed_erasure.h"
 
 /* ---- remotes ---- */
 
@@ -354,8 +355,9 @@ enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
     return state;
 }
 
+/* Lowers *@since_ms to the time of the partition's oldest owed erasure. */
 static int partition_owes_erasure(struct meta *one, const char *bucket,
-                                  bool *owes, struct err *err)
+                                  uint64_t *since_ms, struct err *err)
 {
     struct meta_db *db;
     uint64_t id;
@@ -365,25 +367,43 @@ static int partition_owes_erasure(struct meta *one, const char *bucket,
         return rc;
     }
     rc = meta_read_bucket(db, bucket, &id, err);
-    for (unsigned i = 0; i < META_QUEUES && rc == 0 && !*owes; i++) {
-        rc = sql_has(
-            db, err, owes,
-            SQL("SELECT 1 FROM owed WHERE bucket = ?1 AND what & 16 LIMIT 1",
-                U64(META_QUEUE_ID(id, i))));
+    for (unsigned i = 0; i < META_QUEUES && rc == 0; i++) {
+        uint64_t after_ms = 0; /* 0 stands for no row */
+        rc = sql_number(db, err, &after_ms,
+                        SQL("SELECT since + 1 FROM owed WHERE bucket = ?1"
+                            " AND what & 16 ORDER BY since LIMIT 1",
+                            U64(META_QUEUE_ID(id, i))));
+        if (after_ms != 0 && after_ms <= *since_ms) {
+            *since_ms = after_ms - 1;
+        }
     }
     meta_read_end(one, db);
     return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
+int meta_owed_erasure_since(struct meta *m, const char *bucket,
+                            uint64_t *since_ms, struct err *err)
+{
+    uint64_t oldest_ms = META_OWES_NO_ERASURE;
+
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        int rc = partition_owes_erasure(meta_partition(m, i), bucket,
+                                        &oldest_ms, err);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    *since_ms = oldest_ms;
+    return 0;
+}
+
 int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
                       struct err *err)
 {
-    int rc = 0;
+    uint64_t since_ms = META_OWES_NO_ERASURE;
+    int rc = meta_owed_erasure_since(m, bucket, &since_ms, err);
 
-    *owes = false;
-    for (unsigned i = 0; i < meta_partitions(m) && rc == 0 && !*owes; i++) {
-        rc = partition_owes_erasure(meta_partition(m, i), bucket, owes, err);
-    }
+    *owes = since_ms != META_OWES_NO_ERASURE;
     return rc;
 }
 

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "client/xml_walk.h"
@@ -15,8 +17,10 @@
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/replication/meta_owed_erasure.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
+#include "store/erase/erase_numbers.h"
 #include "store/erase/erase_walk.h"
 #include "store/keys/remote.h"
 #include "store/remotes/links/link_check.h"
@@ -587,4 +591,171 @@ void link_receipt_free(struct link_receipt *r)
     link_destinations_free(&r->may_remain);
     link_destinations_free(&r->confirmed);
     link_destinations_free(&r->passed_on);
+}
+
+/* ---- without asking a remote ---- */
+
+struct link_outlook {
+    struct meta *meta;
+    uint64_t created_ms; /* of the bucket; UINT64_MAX if there is none */
+    struct s3_replication rules;
+    struct link_destinations present, noted;
+    uint64_t owed_since_ms;
+};
+
+static int add_present(struct store *store, struct link_outlook *o,
+                       const char *name, struct err *err)
+{
+    [[gnu::cleanup(meta_remote_free)]] struct meta_remote remote = {};
+
+    if (name[0] == '\0') {
+        return 0;
+    }
+    int rc = meta_remote_get(store->meta, name, &remote, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    char *place = link_destination_name(remote.url, o->rules.bucket);
+
+    link_destinations_add(&o->present, place, o->rules.since_ms);
+    free(place);
+    return 0;
+}
+
+static int read_outlook(struct store *store, const char *name,
+                        struct link_outlook *o, struct err *err)
+{
+    [[gnu::cleanup(meta_bucket_free)]] struct meta_bucket bucket = {};
+    const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
+    int rc = meta_bucket_get(store->meta, name, &bucket, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    o->created_ms = bucket.created_ms;
+    rc = link_destinations_get(store, name, &o->noted, err);
+    if (rc != 0 || !s3_replication_read(c->value, c->len, &o->rules)) {
+        return rc;
+    }
+    rc = add_present(store, o, o->rules.remote, err);
+    if (rc == 0) {
+        rc = add_present(store, o, o->rules.options.previous, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    return meta_owed_erasure_since(store->meta, name, &o->owed_since_ms, err);
+}
+
+int link_outlook_new(struct store *store, const char *bucket,
+                     struct link_outlook **out, struct err *err)
+{
+    struct link_outlook *o = mem_alloc(sizeof *o);
+
+    o->meta = store->meta;
+    o->created_ms = UINT64_MAX;
+    o->owed_since_ms = META_OWES_NO_ERASURE;
+    int rc = read_outlook(store, bucket, o, err);
+
+    if (rc != 0 && rc != ERR_NO_BUCKET) {
+        link_outlook_free(o);
+        return rc;
+    }
+    *out = o;
+    return 0;
+}
+
+void link_outlook_free(struct link_outlook *o)
+{
+    if (o == nullptr) {
+        return;
+    }
+    s3_replication_free(&o->rules);
+    link_destinations_free(&o->present);
+    link_destinations_free(&o->noted);
+    free(o);
+}
+
+/* The backlog does not say which erasure has removed a version. But one that
+ * had ended before the oldest of those removals has none of them. */
+static bool is_owed(const struct link_outlook *o, const struct meta_erase *e)
+{
+    return e->versions > 0 && o->owed_since_ms != META_OWES_NO_ERASURE &&
+           (e->state != META_ERASE_DONE || o->owed_since_ms <= ended_ms(e));
+}
+
+const char *link_outlook_of(const struct link_outlook *o,
+                            const struct meta_erase *e,
+                            struct link_destinations *may_remain)
+{
+    CHECK(may_remain->count == 0);
+    if (o->created_ms > e->created_ms) {
+        return meta_ledger_is_unlinked(o->meta, e) ? "none" : "unknown";
+    }
+    const bool is_carried = link_erasure_is_carried(&o->rules, e);
+    const bool is_pending = is_owed(o, e);
+
+    for (size_t i = 0; i < o->present.count && is_pending; i++) {
+        link_destinations_add(may_remain, o->present.items[i].name, 0);
+    }
+    for (size_t i = 0; i < o->noted.count; i++) {
+        const struct link_destination *d = &o->noted.items[i];
+        if (d->since_ms <= ended_ms(e) &&
+            !(is_carried && link_destinations_have(&o->present, d->name))) {
+            link_destinations_add(may_remain, d->name, 0);
+        }
+    }
+    if (may_remain->count > 0) {
+        return is_pending ? "pending" : "unknown";
+    }
+    return is_carried ? "sent" : "none";
+}
+
+/* A blocked erasure would send more when its locks end. */
+static int put_abandoned(struct store *store, const char *bucket,
+                         const struct link_outlook *o, struct buf *out,
+                         struct err *err)
+{
+    struct erase_numbers ids = {};
+    struct meta_erase *list = nullptr;
+    size_t count = 0;
+    int rc = meta_erase_of_bucket(store->meta, bucket, 0, &list, &count, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct meta_erase *e = &list[i];
+        if (is_owed(o, e) || (e->state != META_ERASE_DONE &&
+                              link_erasure_is_carried(&o->rules, e))) {
+            erase_numbers_add(&ids, e->id);
+        }
+    }
+    meta_erase_free_all(list, count);
+    if (ids.count == 0 && o->owed_since_ms == META_OWES_NO_ERASURE) {
+        return 0;
+    }
+    buf_str(out, "removing the link abandons ");
+    if (ids.count > 0) {
+        erase_numbers_text(&ids, out);
+    } else {
+        buf_str(out, "erasures that it has yet to send");
+    }
+    buf_printf(out, ": replicas stay in %s/%s until you erase them there",
+               o->rules.remote, o->rules.bucket);
+    return 0;
+}
+
+int link_outlook_abandoned(struct store *store, const char *bucket,
+                           struct buf *out, struct err *err)
+{
+    struct link_outlook *o = nullptr;
+    int rc = link_outlook_new(store, bucket, &o, err);
+
+    if (rc == 0 && o->present.count > 0) {
+        rc = put_abandoned(store, bucket, o, out, err);
+    }
+    link_outlook_free(o);
+    return rc;
 }

@@ -109,9 +109,10 @@ static void every_statement_fits_the_schema_and_its_arguments(void **state)
     }
 }
 
-static void failed_changes_are_found_without_reading_the_backlog(void **state)
+static void failures_and_erasures_are_found_without_the_backlog(void **state)
 {
     expect_plan(*state, "FROM owed", "trouble <> ''", "owed_failed");
+    expect_plan(*state, "FROM owed", "what & 16 ORDER BY", "owed_erased");
 }
 
 static void links_are_listed_without_reading_all_buckets(void **state)
@@ -160,7 +161,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_statement_fits_the_schema_and_its_arguments),
-        cmocka_unit_test(failed_changes_are_found_without_reading_the_backlog),
+        cmocka_unit_test(failures_and_erasures_are_found_without_the_backlog),
         cmocka_unit_test(links_are_listed_without_reading_all_buckets),
         cmocka_unit_test(orders_are_found_without_reading_all_devices),
         cmocka_unit_test(erasures_are_found_without_reading_old_receipts),
