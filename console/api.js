@@ -231,8 +231,7 @@ export async function send(method, path, more = {}) {
   };
   const isRead = ["GET", "HEAD"].includes(method) && !path.startsWith("/-/");
   const reply = await (isRead ? retrying({ signal }, once) : once());
-  const denied = reply.headers.get("x-godwit-denied-rights");
-  if (denied) warn([denied]);
+  warn(["x-godwit-denied-rights", "x-godwit-abandoned"].flatMap((name) => reply.headers.get(name) ?? []));
   const warning = reply.headers.get("x-godwit-warning");
   if (warning) {
     say(`The policy was saved, but see ${decodeURIComponent(warning)}.`, "bad", true);
@@ -280,9 +279,22 @@ export async function dryRun(name, query, counts, body) {
 /** @type {string[] | null} The admin operations that the user may call; null if unknown. */
 let permitted = null;
 
+/** @type {string | undefined} Where the server listens for S3, if the console is elsewhere. */
+let s3Endpoint;
+
 export async function loadPermissions() {
-  permitted = await admin("GET", "console/permissions")
-    .then((answer) => answer.operations, () => null);
+  const answer = await admin("GET", "console/permissions").catch(() => null);
+  permitted = answer?.operations ?? null;
+  s3Endpoint = answer?.s3_endpoint;
+}
+
+// The address for others, or null if it is the console's own. The server cannot know of a proxy
+// in front of it, so the user must see this address.
+export function separateS3Address() {
+  if (!s3Endpoint) return null;
+  const url = new URL(s3Endpoint);
+  if (["0.0.0.0", "[::]"].includes(url.hostname)) url.hostname = location.hostname;
+  return url.origin;
 }
 
 /**
@@ -375,6 +387,6 @@ export async function deleteObjects(bucket, which) {
 }
 
 // A link that reads an object, for at most as long as this session lasts.
-export const linkTo = (bucket, key, seconds, more) =>
-  signLink(session, now(), pathOf(bucket, key), seconds, more);
+export const linkTo = (bucket, key, seconds, more, host = location.host) =>
+  signLink(session, now(), pathOf(bucket, key), seconds, more, host);
 export const secondsLeft = () => Math.floor((session.until - now()) / 1000);

@@ -168,11 +168,11 @@ async function access(bucket, signal) {
   const cell = (right) => !right ? "No" : [
     right.some_keys ? "Some keys" : "All keys", right.conditional && ", on conditions",
     hint(right.rule, right.statement && `: ${right.statement}`)];
-  const columns = [["Who", "long"], ["Read", "long"], ["Write", "long"], ["Delete", "long"]];
+  const columns = ["Who", "List", "Read", "Write", "Delete"].map((title) => [title, "long fifth"]);
 
   return who && card("Who has access",
     table("Who has access", columns, who.principals.slice(0, PRINCIPALS_SHOWN).map((p) =>
-      [[p.name, hint(p.kind)], cell(p.read), cell(p.write), cell(p.delete)])),
+      [[p.name, hint(p.kind)], cell(p.list), cell(p.read), cell(p.write), cell(p.delete)])),
     who.principals.length > PRINCIPALS_SHOWN && hint(`${who.principals.length - PRINCIPALS_SHOWN
     } more have access. The command godwit access who lists them all.`),
     who.object_acls && hint("ACLs are enabled, so a single object can have other readers."));

@@ -1,12 +1,12 @@
 // Groups of devices, and the terms on which a device or a group delivers.
 
-import { admin, may, stored, vacant } from "./api.js";
+import { admin, may, separateS3Address, stored, vacant } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
-import { ask, big, button, card, changed, check, choice, command, crumbs, div, empty, facts, field,
-  h, head, pageOf, para, sure, warn } from "./dom.js";
+import { ask, big, button, card, changed, check, choice, command, crumbs, div, drawnFrom, empty,
+  facts, field, h, head, hint, live, pageOf, para, redraw, sure, told, warn } from "./dom.js";
 import { count, size, time } from "./format.js";
-import { filtered } from "./pages.js";
+import { filtered, ROWS } from "./pages.js";
 import { groupParcelCard } from "./parcels.js";
 import { rolloutsCard } from "./rollouts.js";
 
@@ -22,6 +22,17 @@ const storedPolicy = async (/** @type {string} */ name) => (await storedGroup(na
 
 export const keyList = (/** @type {string[]} */ keys) =>
   keys.map((key) => h("div", {}, h("code", {}, key)));
+
+/**
+ * Who can read what a device delivers.
+ * @param {string | undefined} seal @param {string[]} keys
+ */
+export const readers = (seal, keys) => seal === "cluster"
+  ? "The cluster, and all users with access to the bucket"
+  : ["Only the holders of these keys, and not the cluster:", keyList(keys)];
+
+export const writeOnly = (/** @type {{ write_only?: boolean }} */ terms) =>
+  ["Write-only", terms.write_only ? "Yes: it cannot delete objects" : "No: it can delete objects"];
 
 /** @param {string} below what the prefix means */
 export const termFields = async (below) => [
@@ -78,15 +89,17 @@ async function code(name) {
 
 /** @param {string} whom @param {any} made @param {string} which */
 export async function showCode(whom, made, which, uses = "") {
+  const address = separateS3Address();
   await ask({ title: `Enrol ${whom}`, body: [
     para(`Run this on ${which} device. The code is shown only now, ${uses}and expires `,
       `${time(made.expires_ms)}.`),
-    command(`godwit-edge enroll --gateway ${location.origin} --code ${made.code}`)] });
+    command(`godwit-edge enroll --gateway ${address ?? location.origin} --code ${made.code}`),
+    address && hint("If devices reach the store at another address, put that after --gateway.")] });
   changed();
 }
 
 /** @param {any} g @param {number} now @param {unknown[]} offers their cards */
-const one = (g, now, offers) => ({ title: g.name, content: [
+const one = (g, now, offers) => drawnFrom([g.policy, g.defaults],
   crumbs(["Devices", "#/devices"], ["Groups", "#/device-groups"], [g.name]),
   head(g.name, g.devices > 0 &&
     h("a", { class: "button", href: pageOf("group-recordings", g.name) }, "Recordings"),
@@ -98,38 +111,59 @@ const one = (g, now, offers) => ({ title: g.name, content: [
   div("tiles",
     card("Devices", big(count(g.devices)),
       facts([["Overdue", count(g.overdue)], g.changing_hands > 0 && ["Changing hands", count(g.changing_hands)],
-        ["Not delivered yet", size(g.backlog_bytes)]], "counts"),
+        ["Not delivered at their last reports", size(g.backlog_bytes)]], "counts"),
       h("a", { href: pageOf("device-search", `group:${g.name}`) }, "Show the devices")),
     card("New devices", facts([
       ["Write to", `${g.defaults.bucket}/${g.defaults.prefix}DEVICE/`],
-      ["Encrypt for", g.defaults.seal === "cluster" ? "The cluster only"
-        : keyList(g.defaults.recipients)],
+      ["Who can read", readers(g.defaults.seal, g.defaults.recipients)], writeOnly(g.defaults),
       ["Enrolment code", g.code_uses > 0 && g.code_expires_ms > now
         ? `For ${count(g.code_uses)} more, until ${time(g.code_expires_ms)}` : "None"]]))),
   ...offers,
   policyCard({ group: g.name }, g.policy,
     "The policy applies to the group's devices that have none of their own. Its redaction applies to all of them.",
-    () => storedPolicy(g.name))] });
+    () => storedPolicy(g.name)));
 
-/** @param {string[]} place @param {AbortSignal} signal */
-export async function show([name], signal) {
-  /** @type {{ groups: any[], now_ms: number }} */
-  const { groups, now_ms: now } = await admin("GET", "devices/groups", {}, { signal });
-  const chosen = groups.find((g) => g.name === name);
+/** @param {AbortSignal} signal @returns {Promise<{ groups: any[], now_ms: number }>} */
+const read = (signal) => admin("GET", "devices/groups", {}, { signal });
 
-  if (chosen) {
-    return one(chosen, now, await Promise.all([rolloutsCard(name, signal), groupParcelCard(name, signal)]));
+/** @param {string} name @param {AbortSignal} signal */
+async function showOne(name, signal) {
+  const body = div("stack");
+  let most = ROWS;
+
+  async function look() {
+    const { groups, now_ms: now } = await read(signal);
+    const chosen = groups.find((g) => g.name === name);
+    if (!chosen) throw new Error(`There is no group "${name}".`);
+    redraw(body, [one(chosen, now, await Promise.all([rolloutsCard(name, signal),
+      groupParcelCard(name, signal, most, () => { most *= 2; look().catch(told); })]))]);
+    return chosen.devices;
   }
-  if (name) throw new Error(`There is no group "${name}".`);
-  return { title: "Groups of devices", content: [
-    head("Devices", may("AdminDeviceGroupPut") && button("Create a group", create, "primary")),
-    tabs("Groups"),
-    groups.length > 0 ? filtered("Groups", [["Group"], ["Devices", "number"],
-      ["Overdue", "number"], ["Changing hands", "number"], ["Backlog", "number"], ["Writes to", "long"]],
-    groups.map((g) => ({ name: g.name, cells: [
+
+  await live(look, signal);
+  return { title: name, content: body };
+}
+
+/** @param {AbortSignal} signal */
+async function showAll(signal) {
+  const list = filtered("Groups", [["Group"], ["Devices", "number"], ["Overdue", "number"],
+    ["Changing hands", "number"], ["Reported backlog", "number"], ["Writes to", "long"]], []);
+  const none = empty("No groups yet", para("The devices of a group share their settings, ",
+    "an enrolment code and a policy."));
+
+  await live(async () => {
+    const { groups } = await read(signal);
+    list.show(groups.map((g) => ({ name: g.name, cells: [
       h("a", { class: "main", href: pageOf("device-groups", g.name) }, g.name), count(g.devices),
       count(g.overdue), count(g.changing_hands ?? 0), size(g.backlog_bytes),
-      `${g.defaults.bucket}/${g.defaults.prefix}`] })))
-      : empty("No groups yet", para("The devices of a group share their settings, ",
-        "an enrolment code and a policy."))] };
+      `${g.defaults.bucket}/${g.defaults.prefix}`] })));
+    none.hidden = groups.length > 0;
+    list.forEach((part) => { part.hidden = !none.hidden; });
+  }, signal);
+  return { title: "Groups of devices", content: [
+    head("Devices", may("AdminDeviceGroupPut") && button("Create a group", create, "primary")),
+    tabs("Groups"), list, none] };
 }
+
+/** @param {string[]} place @param {AbortSignal} signal */
+export const show = ([name], signal) => name ? showOne(name, signal) : showAll(signal);

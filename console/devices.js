@@ -2,18 +2,21 @@
 
 import { admin, adminMaybe, may } from "./api.js";
 import { newestObjects, recentReadings } from "./device_data.js";
-import { allGroups, keyList, showCode, tabs, termFields, termsOf, warnOfPattern } from "./device_groups.js";
+import { allGroups, keyList, readers, showCode, tabs, termFields, termsOf, warnOfPattern, writeOnly }
+  from "./device_groups.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
 import { approveButton, isWaiting, waitingCard } from "./device_waiting.js";
 import { aside, ask, badge, big, button, card, caution, changed, choice, crumbs, Declined, div,
-  empty, facts, field, h, head, hint, notice, pageOf, para, sure, table, told } from "./dom.js";
+  drawnFrom, empty, facts, field, h, head, hint, live, notice, pageOf, para, redraw, sure, table, told }
+  from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 import { adminAll, ROWS } from "./pages.js";
 import { parcelCard } from "./parcels.js";
 
 const isChangingHands = (d) => ["changing", "refused"].includes(d.handover_state);
 
-// What needs somebody's eye, as [level, text]; the first counts.
+// What needs somebody's eye, as [level, text]; the first counts. None is green, because the
+// store knows only a device's last report, and not whether it is online.
 function state(d, now) {
   const r = d.report ?? {};
   if (isWaiting(d)) return ["warn", `${d.state === "revoked" ? "revoked, " : ""}waiting for approval`];
@@ -42,15 +45,15 @@ function state(d, now) {
   if (r.rejected > 0) return ["warn", `rejected ${some(r.rejected, "object")}`];
   if (r.unredacted > 0) return ["warn", `${some(r.unredacted, "object")} not redacted`];
   if (Math.abs(r.skew_ms ?? 0) > 300000) return ["warn", "wrong clock"];
-  if (r.parcel === "trial") return ["good", "trying new sources"];
-  if (r.update_version) return ["good", `updating to ${r.update_version}`];
-  return ["good", "ok"];
+  if (r.parcel === "trial") return ["off", "trying new sources"];
+  if (r.update_version) return ["off", `updating to ${r.update_version}`];
+  return ["off", "no problem reported"];
 }
 
 /** @param {any} terms as the form sends them */
-const rights = ({ bucket, prefix, read, seal, recipients, write_only: writeOnly }) => [
+const rights = ({ bucket, prefix, read, seal, recipients, write_only: isWriteOnly }) => [
   `Can ${read ? "read and write" : "write to"} ${bucket}/${prefix}, ` +
-    `${writeOnly ? "but not" : "and"} delete there; encrypts for `,
+    `${isWriteOnly ? "but not" : "and"} delete there; encrypts for `,
   seal === "cluster" ? "the cluster" : keyList(recipients)];
 
 /**
@@ -91,8 +94,9 @@ const revoke = (name) => sure("Revoke", name, "Its uploads are refused from now 
   "keeps undelivered objects, and can deliver them if you enrol it again.",
 () => admin("POST", "devices/revoke", { name }));
 
-const remove = (name) => sure("Remove", name, "It disappears from this list. Its objects stay.",
-  () => admin("DELETE", "devices", { name }), "#/devices");
+const remove = (name) => admin("GET", "devices", { name, removal: true }).then(({ notices }) =>
+  sure("Remove", name, "It disappears from this list. Its objects stay.",
+    () => admin("DELETE", "devices", { name }), "#/devices", notices)).catch(told);
 
 const skew = (ms) => ms === undefined ? "–"
   : Math.abs(ms) < 1000 ? "correct" : `${span(Math.abs(ms) / 1000)} ${ms < 0 ? "ahead" : "behind"}`;
@@ -120,19 +124,42 @@ async function objects(name, signal) {
     head(`Newest objects of ${name}`), await newestObjects(d, signal)] };
 }
 
-async function one(name, signal) {
-  const { devices: [d], now_ms: now } = await get(name, signal);
+function permissionsCard(d) {
   const r = d.report ?? {};
   const rules = d.settings.policy;
   const added = rules && JSON.parse(rules.document).redact;
   const names = [...added?.json ?? [], ...added?.metadata ?? []];
+  const recipients = Array.isArray(r.recipients) ? r.recipients.map(String) : d.settings.recipients;
+  // A device may go on with the keys that it has, which can be the cluster's.
+  const hasOtherKeys = recipients.some((key) => !d.settings.recipients.includes(key));
+
+  return card("Permissions", facts([
+    ["Can write to", `${d.settings.bucket}/${d.settings.prefix}`], writeOnly(d.settings),
+    d.settings.handover?.former.length > 0 && ["Delivers older data to",
+      d.settings.handover.former.map((place) => `${place.bucket}/${place.prefix}`).join(", ")],
+    ["Who can read", hasOtherKeys ? ["Whoever holds these keys, which the device has reported " +
+      "and its settings do not all name. The cluster may be one of them:", keyList(recipients)]
+      : readers(d.settings.format, recipients)],
+    r.settings_error && ["Changed settings ignored", r.settings_error],
+    ["Policy", d.policy_state === "foreign"
+      ? "The device follows a policy that this store does not have. Save the policy again."
+      : rules ? `Version ${rules.version}${rules.inherited ? ", from its group" : ""}; ` +
+      `the device has version ${r.policy_version ?? 0}`
+      : "None"],
+    names.length > 0 && ["Its bucket or group also redacts", names.join(", ")],
+    r.policy_error && ["Policy refused", r.policy_error]]));
+}
+
+async function summary(d, now, signal) {
+  const { name } = d, r = d.report ?? {};
+  const rules = d.settings.policy;
+  const asOf = `at its last report, ${ago(d.seen_ms, now)}`;
   const { hours } = policyOf(d);
   // Recordings outlast their rule.
   const keeps = rules && (rules.keeps ||
     (await adminMaybe("AdminKept", "devices/kept", { name }, signal))?.rules.length > 0);
-  const recipients = Array.isArray(r.recipients) ? r.recipients.map(String) : d.settings.recipients;
 
-  return { title: name, content: [
+  return drawnFrom(d.settings,
     crumbs(["Devices", "#/devices"], [name]),
     head(name, badge(...state(d, now)),
       keeps && h("a", { class: "button", href: pageOf("recordings", name) }, "Recordings"),
@@ -151,12 +178,11 @@ async function one(name, signal) {
         : "It learns of the order with its next report." }),
     div("tiles",
       d.report && card("Not delivered yet",
-        big(count(r.backlog_objects),
-          aside(` object${r.backlog_objects === 1 ? "" : "s"}, ${size(r.backlog_bytes ?? 0)}`)),
-        facts([r.oldest_ms > 0 && ["Oldest", ago(r.oldest_ms, now)],
+        big(count(r.backlog_objects), aside(` ${asOf}`)),
+        facts([["Size", size(r.backlog_bytes ?? 0)], r.oldest_ms > 0 && ["Oldest", ago(r.oldest_ms, now)],
           hours && ["Hours (UTC)", hours], ["Delivered", count(r.delivered)],
           ["Files waiting in watched folders", count(r.watch_waiting)]], "counts")),
-      d.report && card("Problems", facts([
+      d.report && card("Problems", hint(`As counted ${asOf}.`), facts([
         ["Rejected by the device", count(r.rejected)],
         ["Refused by the cluster", count(r.refused)], ["Lost or dropped", count(r.shed)],
         ["Lost to damage", count(r.damaged)],
@@ -176,39 +202,41 @@ async function one(name, signal) {
         ["Agent version", r.version ?? "–"],
         d.report && ["Updates", r.update_error ?? (r.update ? "Enabled" : "Off")]])),
       await parcelCard(d, signal),
-      card("Permissions", facts([
-        ["Can write to", `${d.settings.bucket}/${d.settings.prefix}`],
-        d.settings.handover?.former.length > 0 && ["Delivers older data to",
-          d.settings.handover.former.map((place) => `${place.bucket}/${place.prefix}`).join(", ")],
-        ["Encrypts for", recipients.length > 0 ? keyList(recipients) : "The cluster only"],
-        r.settings_error && ["Changed settings ignored", r.settings_error],
-        ["Policy", d.policy_state === "foreign"
-          ? "The device follows a policy that this store does not have. Save the policy again."
-          : rules ? `Version ${rules.version}${rules.inherited ? ", from its group" : ""}; ` +
-          `the device has version ${r.policy_version ?? 0}`
-          : "None"],
-        names.length > 0 && ["Its bucket or group also redacts", names.join(", ")],
-        r.policy_error && ["Policy refused", r.policy_error]]))),
-    recentReadings(d, signal),
-    policyCard({ name }, policyOf(d),
-      "A device with a policy of its own follows no group's, but still redacts what its group and its bucket do. " +
-      "An empty policy returns it to its group's.",
-    () => storedPolicy(name)),
-  ] };
+      permissionsCard(d)));
+}
+
+const policyPart = (d) => drawnFrom(d.settings.policy,
+  policyCard({ name: d.name }, policyOf(d),
+    "A device with a policy of its own follows no group's, but still redacts what its group and its bucket do. " +
+    "An empty policy returns it to its group's.",
+    () => storedPolicy(d.name)));
+
+async function one(name, signal) {
+  const [above, below] = [div("stack"), div("stack")];
+  let readings; // They take a hundred requests, and show their own times.
+
+  await live(async () => {
+    const { devices: [d], now_ms: now } = await get(name, signal);
+    redraw(above, [await summary(d, now, signal)]);
+    redraw(below, [policyPart(d)]);
+    readings ??= recentReadings(d, signal);
+  }, signal);
+  return { title: name, content: [above, readings, below] };
 }
 
 // Whether a device has each of the words. "group:NAME" matches only that group.
 const matches = (words) => ({ d, text }) => words.every((word) => word.startsWith("group:")
   ? d.settings.group === word.slice("group:".length) : text.includes(word.toLowerCase()));
 
-const list = (found, now) => table("Devices", [["Device"], ["State"], ["Group"],
-  ["Last seen", "when"], ["Backlog", "number"], ["Oldest in backlog", "side"], ["Clock", "side"],
-  ["Flash written", "number side"], ["", "do"]],
+const list = (found, now) => table("Devices", [["Device"], ["State", "wraps"], ["Group"],
+  ["Last report", "when"], ["Backlog then", "number"], ["Clock", "side wraps"],
+  ["Flash written", "number side"], ["", "do wraps"]],
 found.map(({ d, is }) => [
-  h("a", { href: pageOf("devices", d.name), class: "main" }, d.name),
+  [h("a", { href: pageOf("devices", d.name), class: "main" }, d.name),
+    d.settings.format === "cluster" && h("div", {}, aside("the cluster can read"))],
   badge(...is), groupLink(d), ago(d.seen_ms, now),
-  d.report ? size(d.report.backlog_bytes ?? 0) : "",
-  d.report?.oldest_ms ? ago(d.report.oldest_ms, now) : "",
+  d.report ? [size(d.report.backlog_bytes ?? 0),
+    d.report.oldest_ms > 0 && h("div", {}, aside(`oldest ${ago(d.report.oldest_ms, now)}`))] : "",
   d.report ? skew(d.report.skew_ms) : "",
   d.report ? size(d.report.flash_bytes ?? 0) : "",
   [d.waiting?.length === 1 && approveButton(d, d.waiting[0]),
@@ -217,40 +245,60 @@ found.map(({ d, is }) => [
   h("a", { href: pageOf("devices", d.name, "objects"),
     "aria-label": `Newest objects of ${d.name}` }, "Objects")]]));
 
+// The sum of what the devices have reported, and how old that may be.
+function backlogOf(found, now) {
+  const reported = found.map(({ d }) => d).filter((d) => d.report);
+  const objects = reported.reduce((n, d) => n + (d.report.backlog_objects ?? 0), 0);
+  const oldest = ago(reported.reduce((ms, d) => Math.min(ms, d.seen_ms), now), now);
+  if (reported.length === 0) return found.length > 0 && " no report yet";
+  return ` ${some(objects, "object")} not delivered at ${found.length === 1
+    ? `its last report, ${oldest}` : `their last reports, of which the oldest came ${oldest}`}`;
+}
+
 export async function search([words = ""], signal) {
-  const { devices, now_ms: now } = await adminAll("devices", "devices", "name", {}, signal);
-  const rows = devices.map((d) => {
-    const is = state(d, now);
-    return { d, is, text: [d.name, is[1], d.settings.group, d.report?.version]
-      .filter((part) => typeof part === "string").join(" ").toLowerCase() };
-  });
   const body = h("div", {});
-  const more = h("div", { class: "more", role: "status" });
+  const total = h("div", { class: "more" });
   const which = choice("which", [["", "All devices"], ["attention", "Need attention"]], "",
     "Which devices");
   const find = h("input", { type: "search", name: "words", value: words,
     "aria-label": "Search devices", placeholder: "Name, group, state or version" });
+  const parts = [div("search", which, find), h("div", {}, total, body)];
+  const none = empty("No devices yet", para("Devices run ", h("code", {}, "godwit-edge"),
+    ", which encrypts objects, keeps them through power cuts and days offline, ",
+    "and delivers each exactly once."));
+  let rows, now, most = ROWS;
 
-  function draw(most) {
+  function draw(limit = most) {
     const found = rows.filter(matches(find.value.split(/\s+/)))
       .filter(({ is: [level] }) => !which.value || level === "warn" || level === "bad");
-    const backlog = found.reduce((n, { d }) => n + (d.report?.backlog_objects ?? 0), 0);
-    body.replaceChildren(found.length > 0 ? list(found.slice(0, most), now) : empty("No matches"));
-    more.replaceChildren(hint(found.length > most && `The first ${count(most)} of `,
-      `${some(found.length, "device")}; ${some(backlog, "object")} not delivered yet`),
-    found.length > most ? button("Show more", () => draw(most + ROWS)) : "");
+    const backlog = backlogOf(found, now);
+    most = limit;
+    redraw(body, [found.length > 0 ? list(found.slice(0, most), now) : empty("No matches")]);
+    // Only the number of devices is read aloud, because the age changes all the time.
+    redraw(total, [hint(h("span", { role: "status" }, found.length > most && `The first ${count(most)} of `,
+      some(found.length, "device")), backlog && `;${backlog}`),
+    found.length > most && button("Show more", () => draw(most + ROWS))].filter(Boolean));
+  }
+  async function look() {
+    const answer = await adminAll("devices", "devices", "name", {}, signal);
+    now = answer.now_ms;
+    rows = answer.devices.map((d) => {
+      const is = state(d, now);
+      return { d, is, text: [d.name, is[1], d.settings.group, d.report?.version]
+        .filter((part) => typeof part === "string").join(" ").toLowerCase() };
+    });
+    none.hidden = rows.length > 0;
+    parts.forEach((part) => { part.hidden = !none.hidden; });
+    draw();
+    return rows.length;
   }
   find.addEventListener("input", () => draw(ROWS));
   which.addEventListener("change", () => draw(ROWS));
-  draw(ROWS);
 
+  await live(look, signal);
   return { title: "Devices", content: [
     head("Devices", may("AdminDevicePut") && button("Add a device", enroll, "primary")), tabs("Devices"),
-    devices.length > 0 ? [div("search", which, find), h("div", {}, more, body)]
-      : empty("No devices yet", para("Devices run ", h("code", {}, "godwit-edge"),
-        ", which encrypts objects, keeps them through power cuts and days offline, ",
-        "and delivers each exactly once.")),
-  ] };
+    parts, none] };
 }
 
 export const show = ([name, part], signal) => !name ? search([], signal)

@@ -1,5 +1,6 @@
 // Elements, from text only: nothing that a server says is ever read as HTML.
 
+import { time } from "./format.js";
 import { trouble } from "./trouble.js";
 
 const SVG = "http://www.w3.org/2000/svg";
@@ -80,6 +81,7 @@ export function redraw(parent, nodes) {
   const old = [...parent.childNodes];
   nodes.forEach((node, i) => {
     const was = old[i];
+    if (was?.nodeName === "DETAILS" && node.nodeName === "DETAILS") node.open = was.open;
     if (!was) {
       parent.append(node);
     } else if (was.nodeName !== node.nodeName || !node.childNodes?.length ||
@@ -93,28 +95,41 @@ export function redraw(parent, nodes) {
   old.slice(nodes.length).forEach((node) => node.remove());
 }
 
+// For redraw: the content is replaced whole when @source changes, because its buttons act on that.
+export const drawnFrom = (source, ...content) =>
+  h("div", { class: "stack page", "data-source": JSON.stringify(source) }, content);
+
 /**
  * How it is, in a sentence, and what to do. In `todo`, commands stand between backticks.
- * @param {{ level: string, title: string, advice: unknown, todo?: string, topic?: string }} finding
+ * `more` is shown on request.
+ * @param {{ level: string, title: string, advice: unknown, more?: string, todo?: string,
+ *   topic?: string }} finding
  */
-export const notice = ({ level, title, advice, todo, topic }, tag = "h2") =>
+export const notice = ({ level, title, advice, more, todo, topic }, tag = "h2") =>
   h("section", { class: `health ${level}` }, topic && aside(topic),
     h(tag, {}, title), para(advice),
+    more && h("details", {}, h("summary", {}, "Details"), para(more)),
     todo && para(h("b", {}, "What to do: "),
       todo.split("`").map((part, i) => i % 2 ? h("code", {}, part) : part)));
 
+const LOOK_MS = 3000;
+const ITEMS_PER_LOOK = 1000; // a longer list is read less often
+
 // Look now, and again and again while the page is shown and seen. Who cannot look any more
-// says so above what was seen last, and judges that no longer.
+// says so above what was seen last, with its time, and judges that no longer. A @look at a list
+// may return its length.
 export async function live(look, signal) {
   const main = document.getElementById("main");
-  const told = h("div", { role: "alert" });
-  let tag, looks = false;
-  await look();
+  const told = h("div", { class: "stale", role: "alert" });
+  let items = await look(), seen = Date.now(), tag, looks = false;
+  if (signal.aborted) return;
   const timer = setInterval(async () => {
-    if (document.hidden || looks) return;
+    const isChanging = document.querySelector("dialog [aria-disabled]");
+    if (document.hidden || looks || isChanging || (items -= ITEMS_PER_LOOK) > 0) return;
     looks = true;
     try {
-      await look();
+      items = await look();
+      seen = Date.now();
       told.remove();
     } catch (error) {
       if (signal.aborted) return;
@@ -123,11 +138,13 @@ export async function live(look, signal) {
         tag = main.querySelector("h1") ? "h2" : "h1";
         main.prepend(told);
       }
-      redraw(told, [notice({ level: "bad", ...trouble(error) }, tag)]);
+      const { title, advice } = trouble(error);
+      redraw(told, [notice({ level: "bad", title,
+        advice: `What follows is from ${time(seen)}. ${advice}` }, tag)]);
     } finally {
       looks = false;
     }
-  }, 3000);
+  }, LOOK_MS);
   signal.addEventListener("abort", () => clearInterval(timer));
 }
 
@@ -152,8 +169,12 @@ export function report(done) {
 const MESSAGE_MS = 6000;
 const messages = h("div", { role: "status" });
 const transfers = h("div", {});
+const failures = h("div", { role: "alert" });
+const underWay = new Set(); // transfers
+let isShut = false;
 // Messages and transfers have a row of their own below the page, so they cover nothing.
-export const tray = h("section", { class: "tray", "aria-label": "Messages" }, transfers, messages);
+export const tray = h("section", { class: "tray", "aria-label": "Messages" },
+  transfers, failures, messages);
 
 // Shows the latest message. An error stays until it is dismissed; other messages go by
 // themselves. While a dialog is open, the message is part of it, to be seen and read aloud.
@@ -165,6 +186,16 @@ export function say(message, level = "good", outlastsDialog = false) {
   place.querySelectorAll(`.message.${level}`).forEach((old) => old.remove());
   place.append(line);
   if (level !== "bad") setTimeout(() => line.remove(), MESSAGE_MS);
+}
+
+// Shows what a transfer has left undone, until the user dismisses it or lets it @retry.
+export function undone(title, lines, retry) {
+  const line = div("message bad undone", h("span", {}, title),
+    button("Retry", () => { line.remove(); retry(); }, "small"),
+    button("Dismiss", () => line.remove(), "small"),
+    h("ul", { class: "names few", tabindex: "0", "aria-label": title },
+      lines.map((words) => h("li", {}, words))));
+  failures.append(line);
 }
 
 const sentence = (words) => `Warning: ${words}.`;
@@ -187,7 +218,7 @@ export class Declined extends Error {}
 export const told = (error) => error instanceof Declined || say(error.message, "bad");
 
 addEventListener("beforeunload", (event) => {
-  if (transfers.children.length > 0) event.preventDefault();
+  if (underWay.size > 0 && !isShut) event.preventDefault();
 });
 
 /**
@@ -200,14 +231,40 @@ export function transfer(title) {
   const state = h("small", {});
   const line = div("transfer", h("span", {}, title), bar, state,
     small("Stop", title, () => stop.abort()));
+  let ended;
+  const mine = { title, stop, end: new Promise((resolve) => { ended = resolve; }) };
 
+  underWay.add(mine);
   transfers.append(line);
-  return { signal: stop.signal, end: () => line.remove(),
+  return { signal: stop.signal,
+    end: () => {
+      underWay.delete(mine);
+      line.remove();
+      ended();
+    },
     progress: (/** @type {number} */ share, /** @type {string} */ words) => {
       bar.value = share;
       state.textContent = words;
     } };
 }
+
+export const transferTitles = () => [...underWay].map(({ title }) => title);
+
+// Resolves when all have tidied up. With a @reason they fail instead, and can be resumed.
+export const stopTransfers = (reason) => Promise.all([...underWay].map(({ stop, end }) => {
+  stop.abort(reason);
+  return end;
+}));
+
+// Ends a user's time in this document for good. Whatever is still under way for them can open
+// no dialog, and its messages go to a tray that is never shown again.
+export function shut() {
+  isShut = true;
+  stopTransfers(new Error("The session has ended."));
+  document.querySelectorAll("dialog").forEach((dialog) => dialog.close());
+  tray.replaceChildren();
+}
+export const wasShut = () => isShut;
 
 // ---- building blocks ----
 
@@ -334,6 +391,7 @@ export function ask({ title, body, act, verb = "Save", danger = false, wide = fa
       dialog.remove();
       resolve(result);
     });
+    if (isShut) return;
     document.body.append(dialog);
     dialog.showModal();
   });

@@ -2,9 +2,9 @@
 
 import { admin, dryRun, send } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
-import { aside, ask, badge, button, caution, changed, choice, empty, facts, field, h, head, hint,
-  live, para, redraw, report, small, table, told, warn, warnings } from "./dom.js";
-import { count, size, some, time } from "./format.js";
+import { aside, ask, badge, button, caution, changed, choice, div, empty, facts, field, h, head,
+  hint, live, para, redraw, report, small, table, told, warn, warnings } from "./dom.js";
+import { count, readable, size, some, time } from "./format.js";
 import { adminAll, ROWS, showMore } from "./pages.js";
 
 const NAMES_SHOWN = 100;
@@ -115,19 +115,30 @@ const cancel = (id) => ask({ title: `Cancel erasure ${id}?`, verb: "Cancel the e
   body: para("Objects that are already erased stay erased."),
   act: () => admin("DELETE", "erasures", { id }).then(changed) });
 
-const state = (e) => [badge(LEVELS[e.state], e.state),
+/** @param {any} e */
+function replicas({ state, replicas: known, replicas_may_remain: places = [] }) {
+  const where = places.length > 0 ? ` in ${places.join(" and ")}` : "";
+  return { pending: ` Replicas remain${where} until the link has sent the erasure.`,
+    unknown: ` Replicas may remain${where}, where no link sends the erasure.`,
+    sent: state === "done" && " The link has sent it. “Check” asks the other store." }[known];
+}
+
+const isPartial = (e) => e.state === "done" && ["pending", "unknown"].includes(e.replicas);
+const state = (e) => [isPartial(e) ? badge("warn", "done only here")
+  : badge(e.state === "done" && !e.clean ? "warn" : LEVELS[e.state], e.state),
+  replicas(e) && aside(replicas(e)),
   e.state === "blocked" && aside(` ${count(e.held)} on legal hold, ${
     count(e.retained)} under retention${e.until_ms ? ` until ${time(e.until_ms)}` : ""}`),
   e.shared > 0 && aside(` Copies still used the data of ${some(e.shared, "version")}. They ${
     e.shared === e.shared_then_erased ? "were erased too" : "may remain"}.`),
   e.state === "done" && !e.clean &&
     aside(e.aside ? ` To finish, delete the old catalogue ${e.aside}.`
-      : e.waiting ? ` The drives are not yet wiped (${e.waiting}).`
+      : e.waiting ? ` The drives are not yet wiped (${readable(e.waiting)}).`
         : ` Traces are still being removed from ${some(e.unclean.length, "server")}.`)];
 
 const isOpen = (e) => ["running", "blocked"].includes(e.state);
 const list = (erasures) => table("Erasures", [["Number", "number"], ["Objects", "long"],
-  ["State"], ["Versions", "number"], ["Requested", "side"], ["", "do"]],
+  ["State", "long"], ["Versions", "number"], ["Requested", "side"], ["", "do"]],
 erasures.reverse().map((e) => [e.id,
   [`${e.bucket}: ${subject(e)}`, e.reason && aside(` ${e.reason}`)],
   state(e), count(e.versions), [time(e.created_ms), aside(` ${e.by}`)],
@@ -147,6 +158,7 @@ export async function show([bucket], signal) {
       signal)).erasures);
     const shown = all.filter((e, i) => i >= all.length - most || isOpen(e));
     redraw(body, [all.length > 0 ? h("div", {}, list(shown),
+      div("more", hint("“Check” shows what an erasure has not reached, such as the data on devices.")),
       showMore(shown.length, all.length, () => { most *= 2; look().catch(told); }))
       : empty("No erasures yet", para("When a person asks for deletion of their data, ",
         "erase all versions of their objects here. A signed receipt lists what ",

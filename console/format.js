@@ -49,6 +49,11 @@ const moment = new Intl.DateTimeFormat("en-GB", {
 export const time = (when) =>
   when ? moment.format(new Date(when)) : "never";
 
+// A server's sentence, with its times as the console writes them.
+export const readable = (words) =>
+  words.replace(/(?<= )\d{4}-\d\d-\d\dT[\d:.]{8,12}Z(?=[.,;)]?(?: |$))/g,
+    (stamp) => Number.isNaN(Date.parse(stamp)) ? stamp : time(stamp));
+
 export const ago = (ms, now) =>
   ms ? (now - ms < 5000 ? "just now" : `${span((now - ms) / 1000)} ago`) : "never";
 

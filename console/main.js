@@ -1,10 +1,12 @@
 // The frame around all pages: signing in, the menu, and which page is shown.
 
 import { endSession, loadPermissions, may, signOut, whenOver, who } from "./api.js";
-import { button, div, h, icon, para, tray } from "./dom.js";
+import { ask, button, div, h, icon, para, shut, stopTransfers, transferTitles, tray, wasShut }
+  from "./dom.js";
 import { finishSignIn, reasonOf, showSignIn } from "./signin.js";
 import { themeButton } from "./theme.js";
 import { trouble } from "./trouble.js";
+import { forgetUploads } from "./upload.js";
 import * as audit from "./audit.js";
 import * as bucket from "./bucket.js";
 import * as buckets from "./buckets.js";
@@ -68,13 +70,27 @@ let life = new AbortController(); // of the page that is shown
 
 // ---- signing in ----
 
+const TIDY_MS = 3000; // that a sign-out waits for the server to drop unfinished uploads
+
+// A document serves one session, so the next one starts with nothing of it in memory.
 /** @param {string} [why] */
 function signInPage(why) {
   life.abort();
-  return showSignIn(frame, why);
+  if (main.isConnected) shut();
+  main.replaceChildren();
+  return showSignIn(async () => wasShut() ? location.reload() : frame(), why);
 }
 
-function leave() {
+/** @param {string[]} titles of the transfers */
+const mayStop = (titles) => ask({ title: "Sign out?", verb: "Stop and sign out", danger: true,
+  body: [para("Signing out stops what is still under way:"),
+    h("ul", { class: "changes" }, titles.map((title) => h("li", {}, title)))],
+  act: () => Promise.race([stopTransfers(), new Promise((wake) => setTimeout(wake, TIDY_MS))]) });
+
+async function leave() {
+  if (transferTitles().length > 0 && !await mayStop(transferTitles())) return;
+  forgetUploads();
+  history.replaceState(null, "", location.pathname); // The address may name an object.
   const message = signInPage();
   endSession().catch((error) => {
     message.textContent = "This tab has forgotten your session, but the server could not " +
@@ -189,11 +205,12 @@ addEventListener("keydown", (event) => {
   }
 });
 // What a page changed is shown by drawing it anew.
-addEventListener("godwit-changed", show);
+addEventListener("godwit-changed", () => wasShut() || show());
 whenOver((why = "Your session has expired or was ended.") => {
   if (!who()) return; // a late answer must not clear the sign-in page
   signOut();
-  signInPage(`${why} Sign in again to continue here.`);
+  const stopped = transferTitles().length > 0 ? " An upload or a download was stopped." : "";
+  signInPage(`${why}${stopped} Sign in again to continue here.`);
 });
 
 finishSignIn().then(() => (who() ? frame() : signInPage()),

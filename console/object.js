@@ -1,41 +1,55 @@
 // One object: its content, details, versions, and where it is stored.
 
 import { adminMaybe, all, deleteObjects, isReachable, linkTo, listedName, may, pathOf, s3,
-  secondsLeft, send, text, unchanged, versioningOf, xml, xmlText } from "./api.js";
+  secondsLeft, send, separateS3Address, text, unchanged, versioningOf, xml, xmlText } from "./api.js";
 import { ask, badge, button, card, changed, choice, command, div, empty, facts, field, h, hint,
-  pageOf, panel, para, small, sure, table, told } from "./dom.js";
+  pageOf, panel, para, say, small, sure, table, told } from "./dom.js";
 import { quoted, size, some, span, time } from "./format.js";
 import { path } from "./objects.js";
 import { adminAll } from "./pages.js";
 import { preview } from "./preview.js";
 import { modeField } from "./retention.js";
+import { trouble } from "./trouble.js";
 import { undoNote } from "./undo.js";
 
 // ---- acting ----
 
-export const download = (bucket, key, versionId) => {
+// A browser does not tell the page that a download has failed, so one byte is read first.
+export async function download(bucket, key, versionId) {
   const name = key.split("/").filter(Boolean).at(-1) ?? "object";
+  const error = await send("GET", pathOf(bucket, key), { headers: { range: "bytes=0-0" },
+    query: { versionId, "response-content-encoding": "identity" } })
+    .then((reply) => reply.text()).then(() => null, (failure) => failure);
+  if (error && error.code !== "InvalidRange") { // An empty object has no such byte.
+    const { title, advice } = trouble(error);
+    say(`${name} could not be downloaded. ${title} ${advice}`, "bad");
+    return;
+  }
   h("a", { download: name, href: linkTo(bucket, key, 900, { versionId,
     "response-content-encoding": "identity", "response-content-disposition":
       `attachment; filename*=UTF-8''${encodeURIComponent(name)}` }) }).click();
-};
+}
 
 async function share(bucket, key, versionId) {
   const most = secondsLeft();
   const choices = [[900, "15 minutes"], [3600, "1 hour"], [14400, "4 hours"]]
     .filter(([s]) => s < most);
-  const seconds = await ask({
+  const address = separateS3Address();
+  const link = await ask({
     title: "Share a link", verb: "Create the link",
     body: [para("Anyone who has the link can read this object, and nothing ",
       "else, until the link expires or you sign out."),
     field("Expires after", choice("seconds",
-      [...choices, [most - 1, `${span(most)}, when your session ends`]]))],
-    act: (form) => Number(form.seconds),
+      [...choices, [most - 1, `${span(most)}, when your session ends`]])),
+    address && field("Address", { name: "address", type: "url", required: true, value: address,
+      pattern: "https?://[^\\/?#]+/?" },
+    "The console's own address is for operators. Change this if others reach S3 through a proxy.")],
+    act: (form) => {
+      const { origin, host } = new URL(form.address ?? location.origin);
+      return origin + linkTo(bucket, key, Number(form.seconds), { versionId }, host);
+    },
   });
-  if (seconds) {
-    await ask({ title: "Copy the link", body: command(location.origin +
-      linkTo(bucket, key, seconds, { versionId })) });
-  }
+  if (link) await ask({ title: "Copy the link", body: command(link) });
 }
 
 // Throws if the key, or its version "null", is no longer the one that @head describes.

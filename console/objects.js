@@ -44,9 +44,10 @@ export function path(bucket, prefix, last) {
 // ---- actions ----
 
 /** @param {Place} place @param {[string, File][]} files each with its path */
-async function store({ bucket, prefix }, files) {
-  const here = location.hash;
-  const stored = await upload(bucket, prefix, await agreed(bucket, prefix, files));
+async function store(place, files) {
+  const { bucket, prefix } = place, here = location.hash;
+  const stored = await upload(bucket, prefix, await agreed(bucket, prefix, files),
+    (failed) => store(place, failed));
   if (stored > 0 && location.hash === here) changed();
 }
 

@@ -1,7 +1,7 @@
 // Lists that are longer than one answer or one screen.
 
 import { admin } from "./api.js";
-import { button, div, empty, h, hint, table } from "./dom.js";
+import { button, div, empty, h, hint, redraw, table } from "./dom.js";
 import { count } from "./format.js";
 
 const PAGE = 1000;
@@ -26,19 +26,24 @@ export const showMore = (shown, total, more) => shown < total && div("more",
   hint(`${count(shown)} of ${count(total)}`), button("Show more", more));
 
 /**
- * A table with a search field, which looks at the `name` of each row.
+ * A table with a search field, which looks at the `name` of each row. Its `show` takes newer rows.
  * @param {string} label @param {string[][]} columns
  * @param {{ name: string, cells: unknown[] }[]} rows
  */
 export function filtered(label, columns, rows) {
   const body = h("div", {});
-  const draw = (most = ROWS) => {
+  let most = ROWS;
+  const draw = (limit = most) => {
     const shown = rows.filter((r) => r.name.toLowerCase().includes(find.value.toLowerCase()));
-    body.replaceChildren(shown.length > 0 ? table(label, columns, shown.slice(0, most).map((r) => r.cells))
-      : empty("No matches"), showMore(most, shown.length, () => draw(most * 2)) || "");
+    most = limit;
+    redraw(body, [shown.length > 0 ? table(label, columns, shown.slice(0, most).map((r) => r.cells))
+      : empty("No matches"), showMore(most, shown.length, () => draw(most * 2))].filter(Boolean));
   };
   const find = h("input", { type: "search", placeholder: `Search ${label.toLowerCase()}`,
-    "aria-label": `Search ${label.toLowerCase()}`, oninput: () => draw() });
+    "aria-label": `Search ${label.toLowerCase()}`, oninput: () => draw(ROWS) });
   draw();
-  return [div("search", find), body];
+  return Object.assign([div("search", find), body], { show: (/** @type {typeof rows} */ newer) => {
+    rows = newer;
+    draw();
+  } });
 }

@@ -3,7 +3,7 @@
 import { adminMaybe } from "./api.js";
 import { badge, card, facts, h, pageOf, table } from "./dom.js";
 import { ago, size } from "./format.js";
-import { adminAll, ROWS, showMore } from "./pages.js";
+import { adminAll, showMore } from "./pages.js";
 
 /** @type {Record<string, string>} */
 const LEVELS = { current: "good", downloading: "good", trial: "good", failed: "bad", unselected: "off" };
@@ -39,22 +39,20 @@ export async function parcelCard(device, signal) {
 
 /**
  * The card for a group's page, or nothing if it has no parcel.
- * @param {string} name @param {AbortSignal} signal
+ * @param {string} name @param {AbortSignal} signal @param {number} most devices to show
+ * @param {() => void} more shows more of them
  */
-export async function groupParcelCard(name, signal) {
+export async function groupParcelCard(name, signal, most, more) {
   const { parcel } = await fetchParcel({ name, max: 0 }, signal) ?? {};
   if (!parcel) return null;
   /** @type {{ devices: any[], now_ms: number }} */
   const { devices, now_ms: now } = await adminAll(ROUTE, "devices", "name", { name }, signal);
-  const body = h("div", {});
-  /** @type {(most: number) => void} */
-  const draw = (most) => body.replaceChildren(table("Which device has what",
+  const body = devices.length > 0 && h("div", {}, table("Which device has what",
     [["Device"], ["State"], ["Parcel"], ["Files"], ["Last seen", "when"], ["Reason", "long"]],
     devices.slice(0, most).map((d) => [h("a", { href: pageOf("devices", d.name), class: "main" }, d.name),
       stateOf(d), String(d.serial || "–"), String(d.files_serial || "–"), ago(d.seen_ms, now),
-      d.reason])), showMore(most, devices.length, () => draw(most * 2)) || "");
+      d.reason])), showMore(most, devices.length, more));
 
-  if (devices.length > 0) draw(ROWS);
   return card("Parcel", facts([...offerOf(parcel),
     ...parcel.recipients.map((/** @type {string} */ key) => ["Recipient", h("code", {}, key)]),
     ...parcel.files.map((/** @type {any} */ f) => ["File", `${f.path} (${size(f.size)})`]),

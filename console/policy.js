@@ -16,11 +16,17 @@ const READ = ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging", VERS
 const LIST = ["s3:ListBucket", "s3:ListBucketVersions", "s3:GetBucketLocation"];
 const WRITE = ["s3:PutObject", "s3:AbortMultipartUpload", "s3:ListMultipartUploadParts"];
 const CHANGE = ["s3:PutObjectTagging", "s3:DeleteObject"];
+const CURRENT = "List and download current objects";
+const WITH_VERSIONS = "List and download objects";
+// A listing below a prefix is a statement of its own. The form and the table take it as a part
+// of the statement before it, which has it under this key as { level, statement }.
+const LISTING = Symbol("listing");
 
 /** @type {Record<string, string[]>} What the form offers. */
 export const LEVELS = {
   "Download objects": ["s3:GetObject"],
-  "List and download objects": [...READ, ...LIST],
+  [CURRENT]: ["s3:GetObject", "s3:GetObjectTagging", "s3:ListBucket", "s3:GetBucketLocation"],
+  [WITH_VERSIONS]: [...READ, ...LIST],
   "Upload objects": WRITE,
   "List, download, upload and delete objects":
     [...READ, ...LIST, ...WRITE, ...CHANGE],
@@ -28,14 +34,15 @@ export const LEVELS = {
 };
 // Other lists of actions that have a name, among them the levels without listing.
 const PHRASES = new Map([["*", "Do everything"], [String(LIST.slice(0, 2)), "List objects"],
-  [String(READ), "Download objects and versions"],
+  [LIST[0], "List current objects"], [String(READ), "Download objects and versions"],
+  [String(LEVELS[CURRENT].slice(0, 2)), "Download current objects and their tags"],
   [String([...READ, ...WRITE, ...CHANGE]), "Download, upload and delete objects"]]);
 
 /** @type {Record<string, string>} Other actions with the same effect, which a Deny must name. */
 const ALIKE = {
   GetObject: "GetObjectVersion",
   GetObjectTagging: "GetObjectVersionTagging",
-  ListBucket: "ListBucketMultipartUploads",
+  ListBucket: "ListBucketVersions ListBucketMultipartUploads",
   PutObject: "ReplicateObject",
   PutObjectTagging:
     "PutObjectVersionTagging DeleteObjectTagging DeleteObjectVersionTagging ReplicateTags",
@@ -73,7 +80,8 @@ const principals = (p) => typeof p === "string" ? [p] : Object.values(p ?? {}).f
 const means = (s, actions) => [actions, actions.filter((action) => action !== VERSION_TAGS)]
   .some((list) => String(actionsFor(s.Effect, list)) === String(listOf(s.Action)));
 /** @param {Statement} s */
-const levelOf = (s) => Object.keys(LEVELS).find((level) => means(s, LEVELS[level]));
+const levelOf = (s) => s[LISTING]?.level ??
+  Object.keys(LEVELS).find((level) => means(s, LEVELS[level]));
 
 /** @param {Statement} s */
 const who = (s) => either(s, "Principal", (p) => principals(p)
@@ -157,7 +165,8 @@ export function statements(level, buckets, prefix = "") {
   const objects = { Effect: "Allow", Action, Resource: buckets.flatMap((bucket) =>
     [...lists && !prefix ? [S3 + bucket] : [], `${S3}${bucket}/${prefix}*`]) };
 
-  return !lists || !prefix ? [objects] : [objects, { Effect: "Allow", Action: LIST.slice(0, 2),
+  return !lists || !prefix ? [objects] : [objects, { Effect: "Allow",
+    Action: LIST.slice(0, level === CURRENT ? 1 : 2),
     Resource: buckets.map((bucket) => S3 + bucket),
     Condition: { StringLike: { "s3:prefix": `${prefix}*` } } }];
 }
@@ -181,9 +190,9 @@ function build({ effect, users, level, buckets, prefix }, old, bucket) {
   const coversAll = opens && !(old && isPublic(old) && old.Sid !== ANY_OWNER);
   const Sid = ownSid ?? (coversAll ? ANY_OWNER : undefined);
   const literal = prefix.replace(/[*?]/g, "${$&}");
-  return statements(level, bucket ? [bucket] : namesIn(buckets), literal).map((s, i) =>
-    ({ Sid: i === 0 ? Sid : undefined, ...s, Effect: effect, Principal,
-      Action: actionsFor(effect, s.Action) }));
+  const [first, statement] = statements(level, bucket ? [bucket] : namesIn(buckets), literal)
+    .map((s) => ({ ...s, Effect: effect, Principal, Action: actionsFor(effect, s.Action) }));
+  return { Sid, ...first, [LISTING]: statement && { level, statement } };
 }
 
 /**
@@ -219,10 +228,40 @@ function formOf(s) {
 function fitsForm(s, bucket) {
   try {
     return principals(s.Principal).every((name) => IS_EXACT.test(name)) &&
-      build(formOf(s), s, bucket).map(describe).join() === describe(s);
+      describe(build(formOf(s), s, bucket)) === describe(s);
   } catch {
     return false;
   }
+}
+
+/** @param {Statement} s @returns {Statement[]} */
+const unfolded = (s) => s[LISTING] ? [{ ...s, [LISTING]: undefined }, s[LISTING].statement] : [s];
+
+/**
+ * The level for which the form makes just these two statements, if there is one.
+ * @param {Statement[]} pair @param {string} [bucket]
+ */
+function levelOfPair(pair, bucket) {
+  const words = (/** @type {Statement[]} */ list) => JSON.stringify(list.map(describe));
+  try {
+    return Object.keys(LEVELS).find((level) =>
+      words(unfolded(build({ ...formOf(pair[0]), level }, pair[0], bucket))) === words(pair));
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Makes one row of each permission, so that it is changed and removed as a whole.
+ * @param {Statement[]} all @param {string} [bucket]
+ */
+function permissions(all, bucket) {
+  const rows = [];
+  for (let i = 0; i < all.length; i++) {
+    const level = all[i + 1]?.Condition && levelOfPair(all.slice(i, i + 2), bucket);
+    rows.push(level ? { ...all[i], [LISTING]: { level, statement: all[++i] } } : all[i]);
+  }
+  return rows;
 }
 
 /** @param {Statement} [old] @param {string} [bucket] */
@@ -230,13 +269,13 @@ async function fields(old, bucket) {
   // Saving a Deny of an earlier release completes it.
   if (old?.Action) old = { ...old, Action: actionsFor(old.Effect, listOf(old.Action)) };
   if (old && !fitsForm(old, bucket)) return null;
-  const now = formOf(old ?? { Action: LEVELS["List and download objects"] });
+  const now = formOf(old ?? { Action: LEVELS[bucket ? CURRENT : WITH_VERSIONS] });
   return [
     field("Effect", choice("effect", ["Allow", "Deny"], now.effect)),
     bucket && field("Users", { name: "users", required: true, value: now.users },
       "User names or ARNs, separated by commas. * means anyone, even without signing in."),
     field("Actions", choice("level", Object.keys(LEVELS), now.level),
-      "Choices that list also cover old and deleted versions."),
+      `All choices that list, except “${CURRENT}”, also cover old and deleted versions.`),
     !bucket && await bucketsField(namesIn(now.buckets)),
     field("Prefix", { name: "prefix", value: now.prefix },
       "Optional: limits the permission to names that start with it, such as reports/. " +
@@ -247,14 +286,17 @@ async function fields(old, bucket) {
 
 /**
  * Keeps the other members of the policy, such as its Version, on which its meaning depends.
- * @param {string} current
+ * @param {string} current @param {string} [bucket]
  */
-const jsonOf = (current) => ({
+const jsonOf = (current, bucket) => ({
   noun: "permission", syntax: /** @type {"JSON"} */ ("JSON"),
-  read: (/** @type {string} */ document) => /** @type {Statement[]} */ (
-    document ? listOf(parseJson(document)?.Statement).filter(Boolean) : []),
-  write: (/** @type {Statement[]} */ Statement) => Statement.length === 0 ? "" : current
-    ? JSON.stringify({ ...JSON.parse(current), Statement }, null, 2) : policyOf(Statement),
+  read: (/** @type {string} */ document) =>
+    permissions(document ? listOf(parseJson(document)?.Statement).filter(Boolean) : [], bucket),
+  write: (/** @type {Statement[]} */ rows) => {
+    const Statement = rows.flatMap(unfolded);
+    if (rows.length === 0) return "";
+    return current ? JSON.stringify({ ...JSON.parse(current), Statement }, null, 2) : policyOf(Statement);
+  },
 });
 
 /**
@@ -269,7 +311,7 @@ const isPublic = (s) => s.Effect === "Allow" &&
  * @param {string} current
  * @param {(policy: string) => Promise<unknown>} save
  */
-export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(current), save,
+export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(current, bucket), save,
   title: "Bucket policy", reread: () => setting(bucket, "policy"),
   about: "The bucket policy gives other users or the public access to this bucket.",
   columns: [["Users"], ...COLUMNS], cells: (s) => [who(s), ...cells(s)],

@@ -3,7 +3,7 @@
 import { admin, may, pathOf, send, stored, unchanged, vacant } from "./api.js";
 import { namesOf } from "./bucket_fields.js";
 import { aside, ask, badge, button, changed, div, empty, field, h, head, hint, live, para, redraw,
-  say, small, sure, table, told } from "./dom.js";
+  say, small, sure, table, told, warnings } from "./dom.js";
 import { ago, count, size, some, time } from "./format.js";
 import { classes } from "./classes.js";
 import { addLink, startCheck } from "./link.js";
@@ -84,9 +84,10 @@ function checked(c) {
 
 /** @param {Link} l */
 async function unlink(l) {
+  const { notices } = await admin("GET", "links", { review: l.bucket, removal: true });
   const reply = await ask({ title: `Unlink ${l.bucket}?`, verb: "Unlink", danger: true,
-    body: para(`Replication ends${l.both ? " in both directions" : ""}, and the changes `,
-      "that are still queued are never sent. No object is deleted."),
+    body: [para(`Replication ends${l.both ? " in both directions" : ""}, and the changes `,
+      "that are still queued are never sent. No object is deleted."), warnings(notices)],
     act: () => send("DELETE", pathOf(l.bucket), { query: { replication: "" } }) });
   if (!reply) return;
   const kept = reply.headers.get("x-godwit-way-back");
@@ -99,7 +100,7 @@ const linkRow = (l, managed) => [[h("b", {}, l.bucket),
   aside(` to ${l.both ? "and from " : ""}${l.remote}/${l.target}`)],
 state(l), checked(l.check), count(l.owed), size(l.owed_bytes),
 [may("AdminLinkCheck") && small("Check", l.bucket, () => startCheck(l.bucket).then(changed, told)),
-  !managed && small("Unlink", l.bucket, () => unlink(l))]];
+  !managed && small("Unlink", l.bucket, () => unlink(l).catch(told))]];
 /** @param {Remote} r */
 const remoteRow = (r) => [h("b", {}, r.name), r.url,
   [small("Edit", r.name, () => set(r)), small("Remove", r.name, () => remove(r.name))]];

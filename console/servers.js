@@ -33,6 +33,7 @@ async function forecast(part, isDown) {
   const [f, s] = await Promise.all([post(part, "forecast"), admin("GET", "status")]);
   const isServer = part.kind === "server";
   const voters = s.cluster.servers.filter((x) => x.roles.includes("meta") && x.state === "in");
+  const { advice, more } = redundancy(s);
   const others = voters.filter((x) => x.id !== part.id).length;
 
   return facts([["Now", survives(f.now)],
@@ -44,7 +45,7 @@ async function forecast(part, isDown) {
     isServer && others < VOTERS_SAFE && others < voters.length && h("b", { class: "warn" },
       others === 0 ? " No other server can hold the catalogue."
         : ` With only ${some(others, "server")} for the catalogue, one failure can stop the cluster.`)]],
-    ["Disks and data folders", redundancy(s).advice]]);
+    ["Disks and data folders", [advice, more && ` ${more}`]]]);
 }
 
 // ---- actions ----

@@ -50,8 +50,8 @@ export function signHeaders(keys, now, request) {
   return signed;
 }
 
-// Gives a path with query that reads @path for @seconds.
-export function signLink(keys, now, path, seconds, more = {}) {
+// Gives a path with query that reads @path at @host for @seconds.
+export function signLink(keys, now, path, seconds, more = {}, host = location.host) {
   const time = stamp(now);
   const query = queryText({
     ...more,
@@ -62,7 +62,7 @@ export function signLink(keys, now, path, seconds, more = {}) {
     "X-Amz-SignedHeaders": "host",
     "X-Amz-Security-Token": keys.token,
   });
-  const canonical = ["GET", path, query, `host:${location.host}\n`, "host",
+  const canonical = ["GET", path, query, `host:${host}\n`, "host",
     UNSIGNED];
   return `${path}?${query}&X-Amz-Signature=` +
     signature(keys, "s3", time, canonical.join("\n"));

@@ -3,7 +3,7 @@
 
 import { all, failed, parseXml, pathOf, prepare, retrying, s3, send, text, xml, xmlText }
   from "./api.js";
-import { ask, para, say, transfer } from "./dom.js";
+import { ask, para, say, transfer, undone } from "./dom.js";
 import { size, some } from "./format.js";
 import { exists } from "./listing.js";
 import { md5 } from "./md5.js";
@@ -55,7 +55,12 @@ function each(items, work) {
 
 // ---- in parts ----
 
-const keptAs = (task) => `godwit-upload ${task.bucket}/${task.key}`;
+const KEPT = "godwit-upload ";
+const keptAs = (task) => `${KEPT}${task.bucket}/${task.key}`;
+
+// What lets an upload resume also names its object.
+export const forgetUploads = () => Object.keys(localStorage)
+  .filter((name) => name.startsWith(KEPT)).forEach((name) => localStorage.removeItem(name));
 
 const abortUpload = (task, id) =>
   s3("DELETE", task.bucket, task.key, { query: { uploadId: id } });
@@ -188,19 +193,20 @@ export async function agreed(bucket, prefix, files) {
 /**
  * Uploads files, a few at a time, and reports the result in one message.
  * @param {string} bucket @param {string} prefix @param {[string, File][]} files with their paths
+ * @param {(failed: [string, File][]) => unknown} retry is offered if some fail
  * @returns {Promise<number>} how many were stored
  */
-export async function upload(bucket, prefix, files) {
+export async function upload(bucket, prefix, files, retry) {
   if (files.length === 0) return 0;
   const what = files.length === 1 ? files[0][0] : some(files.length, "file");
   const job = transfer(`Uploading ${what}`);
   const total = files.reduce((sum, [, file]) => sum + file.size, 0);
-  const errors = [];
+  const errors = new Map(); // by the file's index
   let sent = 0, stored = 0;
   const tell = (words) => job.progress(sent / (total || 1),
     words || `${size(sent)} of ${size(total)}`);
 
-  await each(files, async ([name, file]) => {
+  await each(files, async ([name, file], i) => {
     if (job.signal.aborted) return;
     let mine = 0;
     const task = { bucket, key: prefix + name, file, signal: job.signal, tell,
@@ -215,17 +221,17 @@ export async function upload(bucket, prefix, files) {
       stored++;
     } catch (error) {
       if (error.name === "AbortError") await task.abandon?.().catch(() => {});
-      else errors.push(`${name}: ${error.message}`);
+      else errors.set(i, `${name}: ${error.message}`);
     }
   });
   job.end();
-  if (errors.length > 0) {
-    say(`${errors.length} of ${some(files.length, "file")} could not be uploaded. ${errors[0]}`,
-      "bad");
-  } else {
-    say(stored === files.length ? `Uploaded ${what}.`
-      : `The upload was stopped after ${some(stored, "file")}.`);
+  if (errors.size > 0) {
+    const indexes = [...errors.keys()].sort((a, b) => a - b);
+    undone(`${errors.size} of ${some(files.length, "file")} could not be uploaded to ${bucket}/${prefix}.`,
+      indexes.map((i) => errors.get(i)), () => retry(indexes.map((i) => files[i])));
   }
+  if (stored + errors.size < files.length) say(`The upload was stopped after ${some(stored, "file")}.`);
+  if (stored === files.length) say(`Uploaded ${what}.`);
   return stored;
 }
 

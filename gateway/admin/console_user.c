@@ -15,6 +15,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/setting_warnings.h"
 #include "gateway/admin/buckets/usage_report.h"
+#include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "store/identity/access.h"
@@ -51,6 +52,10 @@ void console_show_permissions(struct request *r)
     }
     if (own_keys_check(r, NULL) == 0) {
         json_write_text(&w, NULL, "OwnKeys");
+    }
+    json_write_end(&w);
+    if (r->store->options->admin_listen != nullptr) {
+        json_write_text(&w, "s3_endpoint", r->gateway->endpoint);
     }
     reply_json_finish(r, 200, &w);
     request_done(r);

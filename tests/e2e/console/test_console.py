@@ -332,12 +332,12 @@ def test_a_deny_covers_every_action_with_its_effect(page, store):
     page.sees("Download objects")
     assert users.code(temp.s3.get_object, **version) == "AccessDenied"
 
-    for prefix, words in ("", "List, download, upload and delete"), ("hr/", "Download, upload and delete"):
+    for prefix in "", "hr/":
         page.press("Edit permission 1")
         page.choose(level="List, download, upload and delete objects")
         page.fill(prefix=prefix)
         page.save()
-        page.sees(words)
+        page.sees(f"List, download, upload and delete objects\twages/{prefix}*")
         assert {users.code(temp.s3.list_multipart_uploads, Bucket="wages", Prefix="hr/"),
                 users.code(temp.s3.put_object_tagging, **version, Tagging={"TagSet": []}),
                 *(users.code(call, **version) for call in (
@@ -594,10 +594,10 @@ def test_what_devices_say_of_themselves_is_shown(axe, tmp_path):
             page.sign_in(*s.credentials)
             page.find("nav#menu")
             assert page.look_at("devices", "tls", axe) == []
-            page.sees("3 devices; 21 objects not delivered yet")
+            page.sees("3 devices; 21 objects not delivered at their last reports")
             shown = page.text("table")
-            for words in ("wrong clock", "6 min ahead", "lost or dropped 3 objects", "ok", "3.0 MiB",
-                          "5.0 GiB"):
+            for words in ("wrong clock", "6 min ahead", "lost or dropped 3 objects", "no problem reported",
+                          "3.0 MiB", "5.0 GiB"):
                 assert words in shown, words
             assert re.search(r"just now|\d (s|min) ago", shown)
             assert page.look_at("devices/gate", "tls", axe) == []
