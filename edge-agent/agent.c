@@ -397,8 +397,7 @@ static int open_sources(struct agent *a, struct err *err)
 {
     const struct agent_config *c = &a->c;
     char *place = mem_printf("%s/%s", c->bucket, c->prefix);
-    int code = sources_new(a->loop, a->intake, c->data, place, &c->sources,
-                           &a->sources, err);
+    int code = sources_new(a->loop, a->intake, place, c, &a->sources, err);
 
     free(place);
     return code == 0 ? open_waiting(a, err) : code;

@@ -85,6 +85,9 @@ struct agent_config {
     /* sources_trial.h sets these for an agent with --update-key. */
     struct sent_sources *sent;
     bool are_sources_on_trial;
+    /* While it runs with other sources than those that have passed: the
+     * settings with the latter, to which it may go back. Otherwise NULL. */
+    const struct agent_config *fallback;
 };
 
 /* All settings that any release has had. */

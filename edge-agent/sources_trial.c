@@ -66,13 +66,32 @@ static int apply(const char *text, struct config_row *rows,
     return 0;
 }
 
+/* Sources without topics leave the broker only when they have passed. */
+static int run(struct agent_config c, int *signo, struct err *err)
+{
+    if (c.mqtt == nullptr && c.fallback != nullptr &&
+        c.fallback->mqtt != nullptr) {
+        c.mqtt = c.fallback->mqtt;
+        c.mqtt_topic = c.fallback->mqtt_topic;
+        c.trigger_topic = c.fallback->trigger_topic;
+    }
+    return agent_run(&c, signo, err);
+}
+
 static int run_with(const struct agent_config *own, struct sent_sources *sent,
                     const char *text, int *signo, struct err *err)
 {
     struct config_row rows[PARCEL_SOURCES_KEYS + 1] = {};
-    struct agent_config c = *own;
+    struct config_row fallback_rows[PARCEL_SOURCES_KEYS + 1] = {};
+    struct agent_config c = *own, fallback = *own;
+    struct err why;
     int code = apply(text, rows, &c, err);
 
+    /* There is no going back to sources that have become invalid. */
+    if (text != sent->current &&
+        apply(sent->current, fallback_rows, &fallback, &why) == 0) {
+        c.fallback = &fallback;
+    }
     c.sent = sent;
     c.are_sources_on_trial = sent->phase == UPDATE_TRIAL;
     if (*text != '\0') {
@@ -81,8 +100,9 @@ static int run_with(const struct agent_config *own, struct sent_sources *sent,
                                         : "using the sources of a parcel",
                  nullptr);
     }
-    code = code == 0 ? agent_run(&c, signo, err) : code;
+    code = code == 0 ? run(c, signo, err) : code;
     config_free(rows, &c);
+    config_free(fallback_rows, &fallback);
     return code;
 }
 

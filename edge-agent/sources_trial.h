@@ -5,6 +5,9 @@
  * with the previous ones. The launcher takes no part, because it may be of a
  * release that knows no such sources.
  *
+ * Until then the agent keeps the topics of the previous sources, and the
+ * positions in their logs.
+ *
  * If sources that have passed can no longer start, the agent runs with the
  * device's own settings and reports why, so that a parcel can repair it.
  *

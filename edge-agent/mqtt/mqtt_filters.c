@@ -85,7 +85,7 @@ static bool merge_a_pair(struct mqtt_filters *f, bool may_widen)
 void mqtt_filters_choose(const struct config_list *named, bool may_widen,
                          struct mqtt_filters *out)
 {
-    CHECK(named->count <= MQTT_TOPICS_MAX + 1);
+    CHECK(named->count <= MQTT_FILTERS_MAX);
     *out = (struct mqtt_filters){.count = named->count};
     for (size_t i = 0; i < named->count; i++) {
         out->items[i] = mem_strdup(named->items[i]);

@@ -17,7 +17,7 @@
 struct config_list;
 
 struct mqtt_filters {
-    char *items[MQTT_TOPICS_MAX + 1]; /* with the topic of triggers */
+    char *items[MQTT_FILTERS_MAX];
     size_t count;
     bool is_wider; /* one of them was not named */
 };

@@ -11,7 +11,7 @@ constexpr size_t TOPICS_MAX = 8192;
 void mqtt_retained_expect(struct mqtt_retained *r, char *const *filters,
                           size_t count, uint64_t now_ms)
 {
-    CHECK(count <= MQTT_TOPICS_MAX + 1);
+    CHECK(count <= MQTT_FILTERS_MAX);
     mqtt_retained_end(r);
     memcpy(r->filters, filters, count * sizeof *filters);
     r->count = count;

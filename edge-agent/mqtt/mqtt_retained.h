@@ -20,7 +20,7 @@ constexpr uint64_t MQTT_RETAINED_MAX_MS = 60000;
 
 /* Starts zeroed. */
 struct mqtt_retained {
-    char *filters[MQTT_TOPICS_MAX + 1]; /* just subscribed to; not owned */
+    char *filters[MQTT_FILTERS_MAX]; /* just subscribed to; not owned */
     size_t count;
     uint64_t asked_ms, heard_ms;
     struct buf topics; /* the checksums of those that have had their message */

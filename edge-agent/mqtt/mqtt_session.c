@@ -16,7 +16,7 @@
 #include "edge-agent/mqtt/mqtt_wire.h"
 
 #define FILE_MAX \
-    ((size_t)(2 + MQTT_TOPICS_MAX + MQTT_REMOVED_MAX) * (MQTT_TOPIC_MAX + 1))
+    ((1 + MQTT_FILTERS_MAX + MQTT_REMOVED_MAX) * (MQTT_TOPIC_MAX + 1))
 
 static const struct small_format format = {
     .damage =

@@ -43,9 +43,9 @@ struct mqtt_session {
     struct mqtt_session_settings settings;
     uint8_t secret[MQTT_SECRET];
     char *default_client;
-    struct mqtt_filters filters;       /* to subscribe to */
-    bool is_held[MQTT_TOPICS_MAX + 1]; /* the broker has confirmed that one */
-    bool exists;                       /* the broker has confirmed any */
+    struct mqtt_filters filters;    /* to subscribe to */
+    bool is_held[MQTT_FILTERS_MAX]; /* the broker has confirmed that one */
+    bool exists;                    /* the broker has confirmed any */
     /* Filters that the broker may hold, and that are not among @filters. */
     char *removed[MQTT_REMOVED_MAX];
     size_t removed_count;

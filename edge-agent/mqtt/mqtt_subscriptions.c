@@ -13,7 +13,7 @@ static void subscribe(struct mqtt_subscriptions *s,
                       const struct mqtt_filters *filters, bool unproven,
                       struct buf *out)
 {
-    char *chosen[MQTT_TOPICS_MAX + 1];
+    char *chosen[MQTT_FILTERS_MAX];
     size_t count = 0;
 
     for (size_t i = 0; i < filters->count; i++) {

@@ -20,7 +20,7 @@ struct mqtt_subscriptions {
     uint16_t last_id;
     /* For each filter of the session: it was not subscribed to, and has brought
      * no message. */
-    bool is_unproven[MQTT_TOPICS_MAX + 1];
+    bool is_unproven[MQTT_FILTERS_MAX];
     struct mqtt_retained retained;
 };
 

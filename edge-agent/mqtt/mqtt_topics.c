@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/number.h"
 #include "edge-agent/agent.h"
@@ -28,36 +29,60 @@ static int validate_topics(const struct config_list *topics, struct err *err)
     return 0;
 }
 
+static int validate(const struct agent_config *c, struct err *err)
+{
+    const char *trigger = c->trigger_topic;
+    bool only_trigger = trigger != NULL && c->mqtt_topic.count == 0;
+    int code = only_trigger ? 0 : validate_topics(&c->mqtt_topic, err);
+
+    if (code == 0 && trigger != NULL &&
+        (!mqtt_topic_valid(trigger) || strpbrk(trigger, "+#") != NULL)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--trigger-topic: must be a topic without + or #");
+    }
+    return code;
+}
+
+static void add_topics(struct mqtt_topics *t, const struct agent_config *c)
+{
+    CHECK(t->all.count + c->mqtt_topic.count < MQTT_FILTERS_MAX);
+    for (size_t i = 0; i < c->mqtt_topic.count; i++) {
+        t->items[t->all.count++] = c->mqtt_topic.items[i];
+    }
+    if (c->trigger_topic != NULL) {
+        t->items[t->all.count++] = c->trigger_topic;
+        t->triggers[t->trigger_count++] = c->trigger_topic;
+    }
+}
+
 int mqtt_topics_init(struct mqtt_topics *t, const struct agent_config *c,
                      struct keep *keep, struct err *err)
 {
-    bool only_trigger = c->trigger_topic != NULL && c->mqtt_topic.count == 0;
-    int code = only_trigger ? 0 : validate_topics(&c->mqtt_topic, err);
+    struct err why;
+    int code = validate(c, err);
 
     if (code != 0) {
         return code;
     }
-    *t = (struct mqtt_topics){
-        .all.items = t->items, .trigger = c->trigger_topic, .keep = keep};
-    for (size_t i = 0; i < c->mqtt_topic.count; i++) {
-        t->items[t->all.count++] = c->mqtt_topic.items[i];
+    *t = (struct mqtt_topics){.all.items = t->items, .keep = keep};
+    add_topics(t, c);
+    /* Invalid topics have never been subscribed to. */
+    if (c->fallback != nullptr && validate(c->fallback, &why) == 0) {
+        add_topics(t, c->fallback);
     }
-    if (t->trigger == NULL) {
-        return 0;
-    }
-    if (!mqtt_topic_valid(t->trigger) || strpbrk(t->trigger, "+#") != NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--trigger-topic: must be a topic without + or #");
-    }
-    t->items[t->all.count++] = c->trigger_topic;
     return 0;
 }
 
 bool mqtt_topics_is_trigger(const struct mqtt_topics *t,
                             const struct mqtt_packet *p)
 {
-    return t->trigger != NULL && strlen(t->trigger) == p->topic_len &&
-           memcmp(t->trigger, p->topic, p->topic_len) == 0;
+    for (size_t i = 0; i < t->trigger_count; i++) {
+        if (strlen(t->triggers[i]) == p->topic_len &&
+            memcmp(t->triggers[i], p->topic, p->topic_len) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* A session's queue comes first, and ends with the first pause. */

@@ -13,8 +13,9 @@ struct keep;
 
 struct mqtt_topics {
     struct config_list all; /* to subscribe to */
-    char *items[MQTT_TOPICS_MAX + 1];
-    const char *trigger; /* or NULL */
+    char *items[MQTT_FILTERS_MAX];
+    const char *triggers[2];
+    size_t trigger_count;
     struct keep *keep;
     /* These tell which messages have waited at the broker. They are times of
      * clock_elapsed_ms, or 0. */
@@ -25,7 +26,9 @@ struct mqtt_topics {
  * worth the space. */
 #define MQTT_TRIGGER_WAIT_MAX_MS 60000
 
-/* Keeps the texts of @c, and @keep, which may be NULL. ERR_BAD_INPUT. */
+/* Takes the topics of @c and of its fallback, because the broker keeps no
+ * messages for a topic that was given up. Keeps their texts, and @keep, which
+ * may be NULL. ERR_BAD_INPUT. */
 int mqtt_topics_init(struct mqtt_topics *t, const struct agent_config *c,
                      struct keep *keep, struct err *err);
 bool mqtt_topics_is_trigger(const struct mqtt_topics *t,

@@ -18,6 +18,8 @@ struct err;
 #define MQTT_TOPIC_MAX 65535
 #define MQTT_HEAD_MAX (5 + 2 + MQTT_TOPIC_MAX + 2) /* of a PUBLISH */
 #define MQTT_TOPICS_MAX 16
+/* With the topic of triggers; and as many again during a trial of sources. */
+constexpr size_t MQTT_FILTERS_MAX = 2 * (MQTT_TOPICS_MAX + 1);
 
 enum mqtt_type {
     MQTT_CONNACK = 2,

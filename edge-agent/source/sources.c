@@ -149,10 +149,28 @@ static int add_command(struct sources *s, const struct lines_options *o,
     return 0;
 }
 
-static int add_all(struct sources *s, const struct lines_options *o,
-                   const char *data, const struct sources_config *c,
-                   struct err *err)
+/* A name has one position, so it keeps its file while the agent may go back to
+ * that. The other file is later read from its beginning. */
+static const char *log_to_follow(const struct agent_config *fallback,
+                                 const char *option)
 {
+    const size_t name_len = strcspn(option, "=");
+
+    for (size_t i = 0; fallback != nullptr && i < fallback->sources.tail.count;
+         i++) {
+        const char *former = fallback->sources.tail.items[i];
+
+        if (strncmp(former, option, name_len + 1) == 0) {
+            return former;
+        }
+    }
+    return option;
+}
+
+static int add_all(struct sources *s, const struct lines_options *o,
+                   const struct agent_config *config, struct err *err)
+{
+    const struct sources_config *c = &config->sources;
     int code;
 
     for (size_t i = 0; i < c->syslog.count; i++) {
@@ -161,7 +179,7 @@ static int add_all(struct sources *s, const struct lines_options *o,
                             err); /* the first name is free */
         }
         s->count = i + 1;
-        code = syslog_server_new(o->loop, s->items[0].lines, data,
+        code = syslog_server_new(o->loop, s->items[0].lines, s->data,
                                  c->syslog.items[i], c->syslog_remote,
                                  &s->items[i].syslog, err);
         if (code != 0) {
@@ -169,7 +187,8 @@ static int add_all(struct sources *s, const struct lines_options *o,
         }
     }
     for (size_t i = 0; i < c->tail.count; i++) {
-        code = add_tail(s, o, c->tail.items[i], err);
+        code = add_tail(s, o, log_to_follow(config->fallback, c->tail.items[i]),
+                        err);
         if (code != 0) {
             return err_wrap(err, code, "--tail %.100s", c->tail.items[i]);
         }
@@ -185,10 +204,11 @@ static int add_all(struct sources *s, const struct lines_options *o,
     return 0;
 }
 
-int sources_new(struct loop *loop, struct intake *in, const char *data,
-                const char *place, const struct sources_config *c,
-                struct sources **out, struct err *err)
+int sources_new(struct loop *loop, struct intake *in, const char *place,
+                const struct agent_config *config, struct sources **out,
+                struct err *err)
 {
+    const struct sources_config *c = &config->sources;
     const struct lines_options o = {.loop = loop,
                                     .intake = in,
                                     .place = place,
@@ -206,12 +226,12 @@ int sources_new(struct loop *loop, struct intake *in, const char *data,
                        "times in all",
                        SOURCES_MAX);
     }
-    tail_places_settle(data, in);
+    tail_places_settle(config->data, in);
     s = mem_alloc(sizeof *s + count * sizeof s->items[0]);
     s->options = o;
     s->options.place = NULL;
-    s->data = data;
-    code = add_all(s, &o, data, c, err);
+    s->data = config->data;
+    code = add_all(s, &o, config, err);
     if (code != 0) {
         sources_free(s);
         return code;

@@ -8,12 +8,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct agent_config;
 struct err;
 struct intake;
 struct loop;
 struct outages;
 struct sources;
-struct sources_config;
 struct unspooled;
 struct unspooled_debt;
 
@@ -21,12 +21,12 @@ struct unspooled_debt;
 #define SOURCE_NAME_MAX 64
 
 /* Call at every start, also without sources, before an object is accepted.
- * Objects go below @place, which is "BUCKET/PREFIX". @data and @c must outlive
+ * Objects go below @place, which is "BUCKET/PREFIX". @config must outlive
  * the sources. Returns ERR_BAD_INPUT with the option's name, or the error of a
  * socket. */
-int sources_new(struct loop *loop, struct intake *in, const char *data,
-                const char *place, const struct sources_config *c,
-                struct sources **out, struct err *err);
+int sources_new(struct loop *loop, struct intake *in, const char *place,
+                const struct agent_config *config, struct sources **out,
+                struct err *err);
 /* Tries again to open the logs whose saved state could not be read. Returns
  * true if any still waits. */
 bool sources_open_waiting(struct sources *s);

@@ -13,6 +13,7 @@ import pytest
 from rig.edge import edge_at_gateway
 from rig.edge.edge_agent import Agent, enroll
 from rig.edge.edge_device import AGE, edge, tls_server
+from rig.edge.edge_mqtt import Broker
 from rig.edge.edge_parcels import Post, digest, signed
 from rig.edge.edge_updates import Owner, kill, status_of, wait
 
@@ -174,6 +175,79 @@ def test_a_trial_ends_after_power_cuts_a_crash_or_silence(gateway, make_device, 
     gateway.fault = lambda *_: edge_at_gateway.cut
     restart("--update-trial", "1s")
     assert "delivered nothing in 1 seconds" in reason()
+
+
+def fail_trial(device, gateway, post, owner, text, meanwhile):
+    """The trial cannot pass, because nothing is delivered. Its agent is stopped after @meanwhile."""
+    offering = gateway.fault
+    gateway.fault = lambda *request: offering(*request) or edge_at_gateway.cut
+    on_trial(device, lambda: offer(post, owner, post.id + 1, text))
+    meanwhile()
+    os.kill(int(children(children(device.process.pid)[0])[0]), signal.SIGTERM)
+    reaches(device, parcel_failed=post.id)
+    gateway.fault = offering
+
+
+def delivered(device, below):
+    device.flush()
+    return [device.open(version[1]) for key, versions in device.gateway.objects.items()
+            if key.startswith(f"inbox/{below}") for version in versions]
+
+
+def test_a_failed_trial_loses_no_message_of_the_previous_topics(gateway, make_device, owner, tmp_path, request):
+    broker, post = Broker(tmp_path), Post(gateway)
+    request.addfinalizer(broker.stop)
+    (tmp_path / "login").write_text("edge\nsecret\n")
+    device = make_device("--update-key", owner.public, *OFTEN, f"--mqtt=mqtt://127.0.0.1:{broker.port}",
+                         f"--mqtt-login-file={tmp_path}/login", "--mqtt-topic=old/a")
+
+    def publish(*topics):
+        """Returns when the agent has stored one of the messages."""
+        before = reaches(device, mqtt="up")["mqtt_taken"]
+        for topic in topics:
+            broker.publish(topic, [topic])
+        wait(lambda: device.status()["mqtt_taken"] > before)
+
+    reaches(device, mqtt="up")
+    most = "".join(f"mqtt-topic = new/{i}\n" for i in range(16))
+    fail_trial(device, gateway, post, owner, most, lambda: publish("old/a", "new/15"))
+    publish("old/a")
+    assert delivered(device, "old/") == [b"old/a"] * 2
+    fail_trial(device, gateway, post, owner, "mqtt-topic = none\n", lambda: publish("old/a"))
+    assert delivered(device, "old/") == [b"old/a"] * 3
+
+    on_trial(device, lambda: offer(post, owner, post.id + 1, "mqtt-topic = end\n"))
+    device.put("inbox/proof", b"x")
+    reaches(device, parcel="current")
+    publish("old/a", "end")
+    assert delivered(device, "old/") == [b"old/a"] * 3
+
+
+def test_a_failed_trial_keeps_the_position_in_a_log(gateway, make_device, owner, tmp_path):
+    post, logs = Post(gateway), folder(tmp_path / "logs")
+    (logs / "app.log").write_text("one\n")
+    (logs / "other.log").write_text("other\n")
+    device = make_device("--update-key", owner.public, *OFTEN, "--tail", f"app={logs}/app.log", "--lines-wait", "100ms")
+
+    def lines():
+        return sorted(json.loads(line)["line"] for text in delivered(device, "app/") for line in text.splitlines())
+
+    def rotate():
+        wait(lambda: device.status()["objects"] >= 1)
+        with open(logs / "app.log", "a") as log:
+            log.write("two\n")
+        (logs / "app.log").rename(logs / "app.log.1")
+        (logs / "app.log").write_text("three\n")
+
+    assert lines() == ["one"]
+    sources = f"tail = app={logs}/other.log\ntail = more={logs}/other.log\n"
+    fail_trial(device, gateway, post, owner, sources, rotate)
+    assert lines() == ["one", "three", "two"]
+
+    on_trial(device, lambda: offer(post, owner, post.id + 1, f"tail = app={logs}/other.log\n"))
+    device.put("inbox/proof", b"x")
+    reaches(device, parcel="current")
+    assert lines() == ["one", "other", "three", "two"]
 
 
 def test_sources_that_stop_working_leave_the_device_within_reach(gateway, make_device, owner, tmp_path):
