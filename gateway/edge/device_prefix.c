@@ -1,18 +1,22 @@
 #include "gateway/edge/device_prefix.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "crypto/digest.h"
+#include "crypto/seal/seal_name.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
+#include "meta/tables/devices/meta_device_walk.h"
 #include "store/store.h"
 
 /* Folders in which each device was seen to have only the subfolder of its name,
@@ -113,14 +117,104 @@ static int validate(struct meta *m, const char *name, const char *bucket,
                    name, other, other);
 }
 
+/* Returns how many bytes at the end of its prefix follow from a device's name.
+ */
+static size_t named_len(const char *name, const struct json_node *settings)
+{
+    if (json_is_true(settings, "names")) {
+        return SEAL_NAME_LEN(strlen(name)) + 1;
+    }
+    char *parent = parent_of(name, json_text_or(settings, "prefix", ""));
+    const size_t len = parent != nullptr ? strlen(name) + 1 : 0;
+
+    free(parent);
+    return len;
+}
+
+/* Returns true if it is the @name of a group's device that leads its folder
+ * into the place @p of another group. Whoever has a group's code, or rights on
+ * that group, chooses that name. */
+static bool intrudes(const char *name, const struct json_node *settings,
+                     const struct device_group_place *p)
+{
+    const char *group = json_text_or(settings, "group", "");
+    const char *prefix = json_text_or(settings, "prefix", "");
+    const size_t len = named_len(name, settings);
+
+    return *group != '\0' && strcmp(group, p->group) != 0 && len > 0 &&
+           json_is_text(settings, "bucket", p->bucket) &&
+           strlen(p->prefix) + len > strlen(prefix) &&
+           (text_starts(p->prefix, prefix) || text_starts(prefix, p->prefix));
+}
+
+static int validate_name(struct meta *m, const char *name,
+                         const struct json_node *settings, struct err *err)
+{
+    struct meta_device_group *list = nullptr;
+    size_t count = 0;
+    bool is_taken = false;
+    int rc = meta_device_groups(m, &list, &count, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct json_tree *tree = json_tree_of(list[i].defaults);
+        const struct device_group_place p = {
+            list[i].name, json_text_or(json_tree_root(tree), "bucket", ""),
+            json_text_or(json_tree_root(tree), "prefix", "")};
+
+        is_taken = is_taken || intrudes(name, settings, &p);
+        json_tree_free(tree);
+        meta_device_group_free(&list[i]);
+    }
+    free(list);
+    return is_taken ? err_set(err, ERR_BAD_INPUT,
+                              "name: the device's folder would overlap another "
+                              "group's prefix; choose another name")
+                    : 0;
+}
+
+int device_prefix_validate_group(struct store *store,
+                                 const struct device_group_place *p,
+                                 struct err *err)
+{
+    struct device_walk walk = device_walk(store->meta, err);
+    char found[META_DEVICE_MAX + 1] = "";
+
+    for (const struct meta_device *d;
+         *found == '\0' && (d = device_walk_next(&walk)) != nullptr;) {
+        struct json_tree *settings = json_tree_of(d->settings);
+
+        if (d->state != META_DEVICE_REVOKED &&
+            intrudes(d->name, json_tree_root(settings), p)) {
+            snprintf(found, sizeof found, "%s", d->name);
+        }
+        json_tree_free(settings);
+    }
+    int rc = device_walk_close(&walk);
+
+    if (rc != 0 || *found == '\0') {
+        return rc;
+    }
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "prefix: it overlaps the folder of the device %s, which is "
+        "in another group; choose another prefix, or revoke %s first",
+        found, found);
+}
+
 int device_prefix_validate(struct store *store, const char *name,
                            const char *settings, struct err *err)
 {
     struct json_tree *tree = json_tree_of(settings);
     const struct json_node *root = json_tree_root(tree);
-    int rc = validate(store->meta, name, json_text_or(root, "bucket", ""),
-                      json_text_or(root, "prefix", ""), err);
+    int rc = validate_name(store->meta, name, root, err);
 
+    if (rc == 0) {
+        rc = validate(store->meta, name, json_text_or(root, "bucket", ""),
+                      json_text_or(root, "prefix", ""), err);
+    }
     json_tree_free(tree);
     return rc;
 }

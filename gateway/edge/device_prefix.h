@@ -1,4 +1,5 @@
-/* device_prefix.h: keeps two devices from replacing each other's objects.
+/* device_prefix.h: keeps two devices from replacing each other's objects, and a
+ * device's name from leading into the prefix of another group.
  *
  * Threads: workers.
  */
@@ -12,7 +13,7 @@ struct store;
 
 /* Returns ERR_BAD_INPUT if the device @name, with these @settings, could write
  * to keys of another device that is not revoked, in a bucket without
- * versioning. */
+ * versioning; or if its name leads into another group's prefix. */
 [[nodiscard]] int device_prefix_validate(struct store *store, const char *name,
                                          const char *settings, struct err *err);
 /* Validates again once the device is stored, because another request may have
@@ -23,5 +24,14 @@ struct store;
                                         const char *settings,
                                         const struct meta_device *before,
                                         struct err *err);
+
+struct device_group_place {
+    const char *group, *bucket, *prefix;
+};
+
+/* For a group's new place. Returns ERR_BAD_INPUT if the name of another group's
+ * device, which is not revoked, leads into it. */
+[[nodiscard]] int device_prefix_validate_group(
+    struct store *store, const struct device_group_place *p, struct err *err);
 
 #endif

@@ -496,45 +496,6 @@ static int check_sealed_folder(struct store *store,
     return rc;
 }
 
-/* Returns true if the name in the device's @prefix leads from its group's @own
- * terms into the longer prefix of the group @other. */
-static bool intrudes(const struct device_terms *own, const char *prefix,
-                     const struct meta_device_group *other)
-{
-    struct json_tree *tree = json_tree_of(other->defaults);
-    const struct json_node *terms = json_tree_root(tree);
-    const char *its = json_text_or(terms, "prefix", "");
-    const bool does = json_is_text(terms, "bucket", own->bucket) &&
-                      strlen(its) > strlen(own->prefix) &&
-                      (text_starts(its, prefix) || text_starts(prefix, its));
-
-    json_tree_free(tree);
-    return does;
-}
-
-/* Whoever has a group's code, or rights on that group, chooses the name. */
-static int validate_folder(struct store *store, const struct device_terms *t,
-                           const char *prefix, struct err *err)
-{
-    struct meta_device_group *list = nullptr;
-    size_t count = 0;
-    bool is_taken = false;
-    int rc = meta_device_groups(store->meta, &list, &count, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    for (size_t i = 0; i < count; i++) {
-        is_taken = is_taken || intrudes(t, prefix, &list[i]);
-        meta_device_group_free(&list[i]);
-    }
-    free(list);
-    return is_taken ? err_set(err, ERR_BAD_INPUT,
-                              "name: the device's folder would overlap another "
-                              "group's prefix; choose another name")
-                    : 0;
-}
-
 int device_row_of_group(struct store *store, const struct meta_device_group *g,
                         const char *name, const char *sealed,
                         const struct json_node *signed_policy,
@@ -561,11 +522,8 @@ int device_row_of_group(struct store *store, const struct meta_device_group *g,
         char *prefix =
             t.names ? mem_strdup(sealed) : mem_printf("%s%s/", t.prefix, name);
 
-        rc = validate_folder(store, &t, prefix, err);
         t.prefix = prefix;
-        if (rc == 0) {
-            rc = device_row_make(store, &t, g->name, signed_policy, out, err);
-        }
+        rc = device_row_make(store, &t, g->name, signed_policy, out, err);
         free(prefix);
     }
     json_tree_free(tree);

@@ -20,6 +20,7 @@
 #include "gateway/admin/devices/enrolment_notices.h"
 #include "gateway/edge/device_handover.h"
 #include "gateway/edge/device_policy.h"
+#include "gateway/edge/device_prefix.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/edge/fleet_state.h"
@@ -81,6 +82,21 @@ static int check_terms(struct store *store, const char *name,
     return rc == 0 ? device_terms_check(store, t, err) : rc;
 }
 
+/* A group may keep the place of its @old terms, whoever reaches into that. */
+static int validate_place(struct store *store, const char *name,
+                          const char *old, const struct device_terms *t,
+                          struct err *err)
+{
+    const struct device_group_place p = {name, t->bucket, t->prefix};
+    struct json_tree *tree = json_tree_of(old);
+    const bool stays =
+        json_is_text(json_tree_root(tree), "bucket", t->bucket) &&
+        json_is_text(json_tree_root(tree), "prefix", t->prefix);
+
+    json_tree_free(tree);
+    return stays ? 0 : device_prefix_validate_group(store, &p, err);
+}
+
 /* Appends the terms that the request gives a group with the terms @old. */
 static int read_terms(struct request *r, const char *name, const char *old,
                       struct buf *out, struct err *err)
@@ -105,6 +121,9 @@ static int read_terms(struct request *r, const char *name, const char *old,
     }
     if (rc == 0) {
         rc = check_terms(r->store, name, &t, err);
+    }
+    if (rc == 0) {
+        rc = validate_place(r->store, name, old, &t, err);
     }
     if (rc == 0) {
         device_terms_put(&t, out);

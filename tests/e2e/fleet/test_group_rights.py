@@ -12,6 +12,7 @@ from rig import ROOT
 from rig.access.people import document, statement
 from rig.edge import edge_agent, edge_device, following
 from rig.edge.edge_device import AGE, edge
+from rig.edge.edge_updates import Owner
 from rig.s3.s3http import S3
 from rig.storage.damage import alarms
 from rig.util import eventually
@@ -169,6 +170,31 @@ def test_no_name_leads_into_the_prefix_of_another_group(store, acme, root, tmp_p
         root(f"DELETE devices?name={name}")
     for group in groups:
         root(f"DELETE devices/groups?name={group}")
+
+
+def test_no_later_group_approval_or_handover_lets_a_name_into_a_prefix(store, root, tmp_path):
+    def refusal(*words):
+        out = store.cli("edge", *words, "--ca", store.tls_ca, check=False)
+        assert out.returncode != 0, words
+        return out.stderr.decode()
+
+    def enrol(folder, group):
+        code = root(f"POST devices/groups/code?name={group}")["code"]
+        return edge_agent.enroll(tmp_path / folder, store.endpoint, code, "--name", "west")
+
+    western = "group", "western", "--bucket", "sensors", "--prefix", "acme/west/", "--recipient", AGE
+    assert enrol("first", "acme").returncode == 0
+    assert "the folder of the device west" in refusal(*western)
+    edge(store, "revoke", "west")
+    edge(store, *western)
+    assert "waits for approval" in enrol("reflashed", "acme").stderr
+    assert "another group's prefix" in refusal("approve", "west")
+    edge(store, "rm", "west")
+
+    assert enrol("other", "bolt").returncode == 0
+    assert "another group's prefix" in refusal("move", "west", "--group", "acme", "--key", Owner(tmp_path).path, "--recipient", AGE)
+    root("DELETE devices?name=west")
+    root("DELETE devices/groups?name=western")
 
 
 def test_requests_for_recordings_are_shown_by_their_targets(acme, root):
