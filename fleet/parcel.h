@@ -83,10 +83,11 @@ void parcel_put_signature(const struct buf *signature, struct buf *out);
 int parcel_check_path(const char *path, struct err *err);
 /* Returns ERR_BAD_INPUT unless objects can be sealed to all recipients. */
 int parcel_check_recipients(const struct parcel *p, struct err *err);
-/* Returns ERR_DENIED with the reason unless @next may replace @held on a device
- * that writes below @place. The signature is the caller's to check. */
+/* Returns ERR_DENIED with the reason unless @next may replace @held on the
+ * @device that writes below @place. The signature is the caller's to check. */
 int parcel_check_follows(const struct parcel *next, const struct parcel *held,
-                         const char *place, struct err *err);
+                         const char *place, const char *device,
+                         struct err *err);
 
 /* Returns the first file, or else the sources, with this digest; or NULL. */
 const struct parcel_file *parcel_find(const struct parcel *p,

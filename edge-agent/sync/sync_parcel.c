@@ -304,7 +304,8 @@ static void take_parcel(struct sync_parcel *p)
         code = err_set(&err, ERR_MISMATCH, "the parcel is not the offered one");
     }
     if (code == 0) {
-        code = parcel_state_judge(&next, p->held, p->keys, &p->enrolled, &err);
+        code = parcel_state_judge(&next, p->held, p->keys, s->id.device,
+                                  &p->enrolled, &err);
     }
     if (code == 0) {
         code = parcel_state_save(s->data, s->id.number, &next, &err);

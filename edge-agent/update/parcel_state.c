@@ -88,7 +88,7 @@ static void accept_offered(const char *data, const struct device_id *id,
                      NULL) == 0 &&
         p.serial > held->serial &&
         device_id_settings_read(&id->settings, &enrolled, NULL) == 0 &&
-        parcel_state_judge(&p, held, keys, &enrolled, NULL) == 0) {
+        parcel_state_judge(&p, held, keys, id->device, &enrolled, NULL) == 0) {
         /* If this fails, the next start accepts it again. */
         (void)parcel_state_save(data, id->number, &p, NULL);
         parcel_free(held);
@@ -246,7 +246,7 @@ int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,
 }
 
 int parcel_state_judge(const struct parcel *next, const struct parcel *held,
-                       const struct config_list *keys,
+                       const struct config_list *keys, const char *device,
                        const struct device_id_settings *enrolled,
                        struct err *err)
 {
@@ -266,7 +266,7 @@ int parcel_state_judge(const struct parcel *next, const struct parcel *held,
     }
     place = mem_printf("%s/%s", enrolled->bucket,
                        enrolled->prefix != NULL ? enrolled->prefix : "");
-    code = parcel_check_follows(next, held, place, err);
+    code = parcel_check_follows(next, held, place, device, err);
     free(place);
     return code == 0 ? parcel_check_recipients(next, err) : code;
 }

@@ -56,9 +56,9 @@ int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,
                       struct err *err);
 
 /* Returns the reason as an error unless @next is signed by one of the @keys,
- * and may replace @held on a device with these settings. */
+ * and may replace @held on the @device with these settings. */
 int parcel_state_judge(const struct parcel *next, const struct parcel *held,
-                       const struct config_list *keys,
+                       const struct config_list *keys, const char *device,
                        const struct device_id_settings *enrolled,
                        struct err *err);
 

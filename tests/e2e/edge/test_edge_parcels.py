@@ -276,6 +276,15 @@ def test_a_device_refuses_what_the_owner_did_not_send(gateway, make_device, owne
     assert len(post.asked) == 2  # the parcel, and the one new content
 
 
+def test_a_parcel_is_not_for_a_folder_that_only_begins_like_its_prefix(gateway, make_device, owner, tmp_path):
+    gateway.settings["prefix"] = "all/site10dev1/"
+    post, device = Post(gateway), make_device(*flags(owner, tmp_path))
+    for serial, (prefix, fits) in enumerate([("all/site1", False), ("al", False), ("all/site10", True), ("all", True), ("all/", True)], 1):
+        post.offer(signed(owner, serial, {}, [AGE], f"inbox/{prefix}"), {})
+        status = wait(lambda: (s := device.status()) and serial in (s.get("parcel_serial"), s.get("parcel_failed")) and s)
+        assert ("enrolled below" not in status.get("parcel_error", "")) == fits, prefix
+
+
 def test_a_download_obeys_limits_and_resumes(gateway, make_device, owner, tmp_path):
     post, model = Post(gateway), digest(FIRST["model.bin"])
     post.offer(signed(owner, 1, FIRST, [AGE]), FIRST)
