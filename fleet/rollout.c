@@ -15,6 +15,8 @@
 constexpr uint64_t NO_CHANCE = 3; /* devices that count against a rollout */
 /* What befalls a device later than this after it was told has other causes. */
 constexpr uint64_t BLAMED_MS = HABIT_DAY_MS;
+/* A device's pauses between failed reports double up to its --idle-report. */
+constexpr uint64_t RETRY_MAX_MS = HABIT_DAY_MS / 4;
 
 static_assert(ROLLOUT_UPDATE + 1 == HABIT_OFFERS);
 
@@ -376,6 +378,39 @@ struct rollout_standing rollout_standing_of(const struct rollout *r,
         s = standing(ROLLOUT_SILENT, "its report is overdue");
     }
     return s;
+}
+
+/* ---- outages of the store ---- */
+
+void rollout_hear(struct rollout_hearing *h, const struct rollout_device *d,
+                  uint64_t now_ms)
+{
+    const uint64_t due_ms =
+        d->seen_ms + habit_limit_ms(&d->habit, d->seen_ms) / 2;
+    bool is_bystander = d->report != nullptr;
+
+    for (size_t i = 0; i < HABIT_OFFERS; i++) {
+        is_bystander &= d->seen_ms >= d->habit.told[i].at_ms + BLAMED_MS;
+    }
+    h->heard_ms = larger_u64(h->heard_ms, d->seen_ms);
+    if (is_bystander && due_ms < now_ms) {
+        h->missed_ms = larger_u64(h->missed_ms, due_ms);
+    }
+}
+
+bool rollout_is_cut_off(struct rollout_hearing h, uint64_t now_ms)
+{
+    return h.missed_ms > h.heard_ms &&
+           now_ms > h.heard_ms + HABIT_LIMIT_MIN_MS / 2;
+}
+
+bool rollout_excuses(const struct rollout_device *d, uint64_t outage_ms,
+                     uint64_t now_ms)
+{
+    return d->seen_ms < outage_ms &&
+           now_ms <= outage_ms +
+                         smaller_u64(outage_ms - d->seen_ms, RETRY_MAX_MS) +
+                         habit_limit_ms(&d->habit, d->seen_ms);
 }
 
 /* ---- all devices ---- */

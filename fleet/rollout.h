@@ -120,6 +120,25 @@ struct rollout_standing rollout_standing_of(const struct rollout *r,
                                             const struct rollout_device *d,
                                             uint64_t now_ms);
 
+/* ---- outages of the store ---- */
+
+/* What the devices of all groups show about the store. Starts zeroed. */
+struct rollout_hearing {
+    uint64_t heard_ms; /* the latest report */
+    /* The latest time at which a report was due and has not come, from a device
+     * that no offer can have silenced. */
+    uint64_t missed_ms;
+};
+
+void rollout_hear(struct rollout_hearing *h, const struct rollout_device *d,
+                  uint64_t now_ms);
+/* Returns true if the store seems to be out of the devices' reach. */
+bool rollout_is_cut_off(struct rollout_hearing h, uint64_t now_ms);
+/* Returns true while an outage of the store, which lasted until @outage_ms, may
+ * explain why @d is silent. */
+bool rollout_excuses(const struct rollout_device *d, uint64_t outage_ms,
+                     uint64_t now_ms);
+
 /* ---- all devices ---- */
 
 struct rollout_tally {

@@ -565,6 +565,7 @@ static void show(const struct alarm_kind *alarm, struct affected *a)
 struct devices {
     struct store *store;
     struct fleet_growth *growth;
+    uint64_t outage_ms; /* see rollouts_watch */
 };
 
 static void *devices_open(void *store, struct job *job)
@@ -572,7 +573,7 @@ static void *devices_open(void *store, struct job *job)
     struct devices *d = mem_alloc(sizeof *d);
 
     (void)job;
-    *d = (struct devices){store, fleet_growth_new(store)};
+    *d = (struct devices){store, fleet_growth_new(store), clock_real_ms()};
     return d;
 }
 
@@ -582,7 +583,7 @@ static uint64_t devices_round(void *state)
     struct affected affected[TROUBLES] = {{0}};
     uint64_t total = 0;
 
-    rollouts_watch(d->store);
+    rollouts_watch(d->store, &d->outage_ms);
     int rc = read_reports(d->store, affected, &total);
 
     for (size_t t = 0; t < TROUBLES; t++) {

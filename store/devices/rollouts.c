@@ -110,9 +110,15 @@ static int by_group(const void *name, const void *rollouts)
     return strcmp(name, ((const struct rollouts *)rollouts)->group->name);
 }
 
+/* One pass over the devices. */
+struct census {
+    uint64_t now_ms, outage_ms;
+    struct rollout_hearing hearing;
+};
+
 /* Closes @walk. The @groups are in the order of their names. */
 static int count_groups(struct device_walk *walk, struct rollouts *groups,
-                        size_t count, uint64_t now_ms)
+                        size_t count, struct census *c)
 {
     CHECK(count > 0);
     for (const struct meta_device *d;
@@ -123,6 +129,11 @@ static int count_groups(struct device_walk *walk, struct rollouts *groups,
         [[gnu::cleanup(rollout_member_free)]] struct rollout_member m = {};
 
         rollout_member_read(d, &m);
+        rollout_hear(&c->hearing, &m.device, c->now_ms);
+        /* A device with an excuse is taken as it was at its last report. */
+        const uint64_t now_ms =
+            rollout_excuses(&m.device, c->outage_ms, c->now_ms) ? d->seen_ms
+                                                                : c->now_ms;
         struct rollouts *g =
             bsearch(json_text_or(m.device.settings, "group", ""), groups, count,
                     sizeof *groups, by_group);
@@ -139,7 +150,7 @@ int rollouts_count(struct meta *m, struct rollouts *all, uint64_t now_ms,
 {
     struct device_walk walk = device_walk(m, err);
 
-    return count_groups(&walk, all, 1, now_ms);
+    return count_groups(&walk, all, 1, &(struct census){.now_ms = now_ms});
 }
 
 /* ---- halting ---- */
@@ -231,23 +242,35 @@ static bool may_halt(const struct rollouts *g)
     return false;
 }
 
-static void watch_groups(struct meta *m, const struct meta_device_group *list,
-                         size_t count)
+static void count_and_halt(struct meta *m, struct rollouts *groups,
+                           size_t count, uint64_t *outage_ms)
 {
-    struct rollouts *groups = mem_calloc(count + 1, sizeof *groups);
     struct err err;
     struct device_walk walk = device_walk(m, &err);
-    const uint64_t now_ms = clock_real_ms();
+    struct census c = {.now_ms = clock_real_ms(), .outage_ms = *outage_ms};
+
+    if (count_groups(&walk, groups, count, &c) != 0 ||
+        rollout_is_cut_off(c.hearing, c.now_ms)) {
+        *outage_ms = clock_real_ms();
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        halt_failing(m, &groups[i], c.now_ms);
+    }
+}
+
+static void watch_groups(struct meta *m, const struct meta_device_group *list,
+                         size_t count, uint64_t *outage_ms)
+{
+    struct rollouts *groups = mem_calloc(count + 1, sizeof *groups);
     bool must_count = false;
 
     for (size_t i = 0; i < count; i++) {
         rollouts_of(&list[i], &groups[i]);
         must_count |= may_halt(&groups[i]);
     }
-    if (must_count && count_groups(&walk, groups, count, now_ms) == 0) {
-        for (size_t i = 0; i < count; i++) {
-            halt_failing(m, &groups[i], now_ms);
-        }
+    if (must_count) {
+        count_and_halt(m, groups, count, outage_ms);
     }
     show_halted(groups, count);
     for (size_t i = 0; i < count; i++) {
@@ -256,16 +279,17 @@ static void watch_groups(struct meta *m, const struct meta_device_group *list,
     free(groups);
 }
 
-void rollouts_watch(struct store *store)
+void rollouts_watch(struct store *store, uint64_t *outage_ms)
 {
     struct meta_device_group *list = nullptr;
     size_t count = 0;
     struct err err;
 
     if (meta_device_groups_local(store->meta, &list, &count, &err) != 0) {
+        *outage_ms = clock_real_ms();
         return; /* The next round reads them again. */
     }
-    watch_groups(store->meta, list, count);
+    watch_groups(store->meta, list, count, outage_ms);
     for (size_t i = 0; i < count; i++) {
         meta_device_group_free(&list[i]);
     }

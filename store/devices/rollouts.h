@@ -58,8 +58,10 @@ void rollouts_free(struct rollouts *all);
 [[nodiscard]] int rollouts_count(struct meta *m, struct rollouts *all,
                                  uint64_t now_ms, struct err *err);
 
-/* Halts the rollouts that must halt, and raises the alarm for all that have. */
-void rollouts_watch(struct store *store);
+/* Halts the rollouts that must halt, and raises the alarm for all that have.
+ * *@outage_ms is the last time at which the store may have been out of the
+ * devices' reach. It begins as the server's start, and this moves it on. */
+void rollouts_watch(struct store *store, uint64_t *outage_ms);
 void rollouts_clear_alarm(void);
 
 #endif

@@ -2,6 +2,7 @@
 
 Method: a real store, and simulated devices that report what the test says.
 """
+import functools
 import hashlib
 import json
 
@@ -10,6 +11,7 @@ import pytest
 from rig.edge.edge_device import AGE, Device, edge, tls_server
 from rig.edge.edge_updates import ARCH, Owner, wait
 from rig.edge.edge_agent import EDGE
+from rig.wall_clock import WallClock
 
 # In the order in which they join a share: at 1%, 33% and 99%.
 NAMES = sorted((f"cam{i}" for i in range(40)), key=lambda name: hashlib.sha256(name.encode()).digest())
@@ -103,6 +105,33 @@ def test_a_policy_goes_out_in_steps_and_halts(group, tmp_path):
     group.run("policy", "--share", "100")
     group.run("policy", "--merge", file(zstd=True))
     assert group.obey(LAST) == {"rate": "4M", "zstd": True}
+
+
+@pytest.mark.parametrize("outage", ["of the server", "of its network"])
+def test_silence_halts_a_rollout_unless_the_store_was_out_of_reach(group, tmp_path, outage):
+    """A new device is overdue after 24 hours."""
+    def state_after(hours):
+        clock.set(hours * 3600)
+        store.cli("job", "run", "devices", "--ca", store.tls_ca)
+        return group.rollout()["state"]
+
+    store, clock = group.store, WallClock(str(tmp_path))
+    store.env |= clock.env()
+    store.cli = functools.partial(store.cli, env=clock.env())
+    store.restart()
+    share, told = ("100", list(group.devices)) if outage == "of the server" else ("10", [FIRST])
+    (tmp_path / "policy").write_text('{"rate": "1M"}')
+    group.run("policy", "--set", str(tmp_path / "policy"), "--share", share)
+    for name in told:
+        group.obey(name)
+    if outage == "of the server":
+        store.stop()
+        clock.set(48 * 3600)
+        store.start()
+    assert state_after(48) != "halted"
+    group.report(LAST)
+    assert [state_after(hours) == "halted" for hours in (77, 79)] == [False, True]
+    assert (FIRST, "silent") in [(p["name"], p["state"]) for p in group.rollout()["problems"]]
 
 
 def test_a_halted_parcel_reaches_no_further_device(group, tmp_path):

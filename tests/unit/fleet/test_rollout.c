@@ -106,6 +106,62 @@ static void only_what_follows_the_offer_counts(void **state)
     }
 }
 
+/* It reports every minute, so it is due after 5 and overdue after 10. */
+static struct rollout_device last_seen(uint64_t ms, bool was_told)
+{
+    static const struct json_node report = {};
+
+    return (struct rollout_device){
+        .report = &report,
+        .habit = {.since_ms = 1,
+                  .gap_ms = MINUTE_MS,
+                  .told[ROLLOUT_UPDATE].at_ms = was_told ? SINCE : 0},
+        .seen_ms = SINCE + ms};
+}
+
+static bool is_cut_off(struct rollout_device a, struct rollout_device b,
+                       uint64_t ms)
+{
+    struct rollout_hearing h = {};
+
+    rollout_hear(&h, &a, SINCE + ms);
+    rollout_hear(&h, &b, SINCE + ms);
+    return rollout_is_cut_off(h, SINCE + ms);
+}
+
+static void only_a_bystander_shows_an_outage(void **state)
+{
+    const struct rollout_device told = last_seen(0, true);
+    const struct rollout_device other = last_seen(0, false);
+
+    (void)state;
+    assert_true(is_cut_off(told, other, 6 * MINUTE_MS));
+    assert_false(is_cut_off(told, other, 4 * MINUTE_MS));
+    assert_false(is_cut_off(told, told, HOUR_MS));
+    assert_false(is_cut_off(told, last_seen(HOUR_MS, false), HOUR_MS + 1));
+    /* Somebody was heard after the bystander was due, or shortly before. */
+    assert_false(is_cut_off(last_seen(6 * MINUTE_MS, true), other, HOUR_MS));
+    assert_false(
+        is_cut_off(last_seen(4 * MINUTE_MS, true), other, 6 * MINUTE_MS));
+}
+
+static bool is_excused(uint64_t outage_ms, uint64_t later_ms)
+{
+    const struct rollout_device d = last_seen(0, true);
+
+    return rollout_excuses(&d, SINCE + outage_ms, SINCE + outage_ms + later_ms);
+}
+
+static void an_outage_excuses_until_a_device_has_tried_again(void **state)
+{
+    (void)state;
+    assert_false(is_excused(0, 1));
+    assert_true(is_excused(HOUR_MS, 70 * MINUTE_MS));
+    assert_false(is_excused(HOUR_MS, 71 * MINUTE_MS));
+    assert_true(is_excused(9 * DAY_MS, 6 * HOUR_MS));
+    assert_false(is_excused(9 * DAY_MS, 7 * HOUR_MS));
+}
+
 static bool halts(uint64_t tolerate, uint64_t against, uint64_t reached,
                   uint64_t selected)
 {
@@ -162,6 +218,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_what_follows_the_offer_counts),
+        cmocka_unit_test(only_a_bystander_shows_an_outage),
+        cmocka_unit_test(an_outage_excuses_until_a_device_has_tried_again),
         cmocka_unit_test(it_halts_above_the_tolerated_part),
         cmocka_unit_test(a_higher_share_forgets_nothing),
     };
