@@ -111,17 +111,22 @@ int edge_rollout_validate(const struct edge_options *o, struct err *err)
     return 0;
 }
 
-int edge_rollout_validate_servers(const struct edge_options *o, struct err *err)
+int edge_rollout_validate_servers(const struct edge_options *o,
+                                  const char *option, struct err *err)
 {
     [[gnu::cleanup(answer_free)]] struct answer a = {};
     int rc =
         cli_ask(&o->common, "GET", ROUTE, STRINGS("name", o->group), &a, err);
+    /* For a missing group, a server gives a reason of its own. */
+    const bool lacks_route =
+        rc == ERR_NOT_FOUND && text_ends(err->text, "Not Found");
 
-    if (rc != 0) {
-        return err_wrap(err, rc, "--share: read the group's rollouts");
+    if (rc != 0 && !lacks_route) {
+        return err_wrap(err, rc, "%s: read the group's rollouts", option);
     }
-    return answer_bool(a.root, "available")
+    return rc == 0 && answer_bool(a.root, "available")
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "--share: upgrade all servers of the cluster first");
+                         "%s: upgrade all servers of the cluster first",
+                         option);
 }

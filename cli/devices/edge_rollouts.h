@@ -14,9 +14,12 @@ struct err;
 /* Validates --share and --tolerate. */
 [[nodiscard]] int edge_rollout_validate(const struct edge_options *o,
                                         struct err *err);
-/* Fails unless all servers know --share for a policy. One of 0.8.0 would pass
- * over it, and give the policy to every device. */
+/* Fails, and names the @option, unless all servers know rollouts and sources.
+ * One of 0.8.0 would pass over --tolerate, give a policy to every device
+ * despite
+ * --share, and take sources for a file that any agent obeys. */
 [[nodiscard]] int edge_rollout_validate_servers(const struct edge_options *o,
+                                                const char *option,
                                                 struct err *err);
 
 #endif

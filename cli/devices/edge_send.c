@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/devices/edge_groups.h"
+#include "cli/devices/edge_rollouts.h"
 #include "cli/devices/parcel_files.h"
 #include "cli/files/copy.h"
 #include "cli/frame/answer.h"
@@ -460,6 +461,10 @@ static int check_options(const struct edge_options *o, struct err *err)
         return err_set(err, ERR_BAD_INPUT,
                        "a parcel is for the whole group, and cannot change "
                        "--bucket, --prefix or --names");
+    }
+    if (o->sources != nullptr || o->tolerate != nullptr) {
+        return edge_rollout_validate_servers(
+            o, o->sources != nullptr ? "--sources" : "--tolerate", err);
     }
     return 0;
 }

@@ -135,7 +135,7 @@ int edge_set_policy(const struct edge_options *o, const char *device,
         buf_str(&policy, is_step ? "{\"merge\":{}}" : "{}");
     }
     if (rc == 0 && o->share != NULL) {
-        rc = edge_rollout_validate_servers(o, err);
+        rc = edge_rollout_validate_servers(o, "--share", err);
     }
     if (rc == 0 && o->all) {
         rc = check_any(o, err);

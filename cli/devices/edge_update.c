@@ -9,6 +9,7 @@
 #include "base/files/fs.h"
 #include "base/files/text_file.h"
 #include "cli/devices/edge_groups.h"
+#include "cli/devices/edge_rollouts.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/result.h"
 #include "cli/frame/table.h"
@@ -175,7 +176,10 @@ int edge_update_offer(const struct edge_options *o, struct err *err)
                        "usage: godwit edge update --group NAME [--release "
                        "s3://BUCKET/KEY --share PERCENT | --share 0]");
     }
-    if (o->release != NULL) {
+    if (o->tolerate != nullptr) {
+        rc = edge_rollout_validate_servers(o, "--tolerate", err);
+    }
+    if (rc == 0 && o->release != NULL) {
         rc = cli_object(o->release, true, &t, err);
     }
     if (rc == 0) {

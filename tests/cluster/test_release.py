@@ -16,6 +16,8 @@ from rig.cluster import cluster as cluster_module
 from rig.cluster.cluster import Cluster, Member
 from rig.cluster.history import first_write_after, gap, judge
 from rig.cluster.mirrored_cluster import await_shares, restore, three_mirrored
+from rig.edge.edge_device import AGE
+from rig.edge.edge_updates import Owner
 from rig.releases.release import LAST
 from rig.server import GODWIT
 from rig.storage.mistakes import assert_has, fill
@@ -82,6 +84,24 @@ def test_patterns_wait_for_the_last_server_and_outlast_a_restore(three: Cluster,
         member.cli("catalogue", "rejoin", "--data", member.data, "--yes")
     three.start_all()
     assert [first.raw().get("bkt", key).status for key in ("d/cam/a", "d/temp/a")] == [404, 200]
+
+
+def test_what_a_fleet_needs_all_servers_for_is_refused_by_each(three: Cluster, tmp_path: Path) -> None:
+    new, old, _ = three.members
+    run_with(new, GODWIT)
+    (tmp_path / "sources").write_text("tail = app=/var/log/app.log\n")
+    (tmp_path / "policy").write_text('{"rate": "1M"}')
+    send = f"edge send --group cams --key {Owner(tmp_path).path} --store s3://bkt/parcels/"
+    for line in "mb bkt", f"edge group cams --bucket bkt --recipient {AGE}", f"{send} --recipient {AGE} --share 10":
+        assert new.cli(*line.split()).returncode == 0, line
+    for option, line in [("--sources", f"{send} --sources {tmp_path}/sources --share 10"),
+                         ("--tolerate", "edge send --group cams --share 20 --tolerate 5"),
+                         ("--tolerate", "edge update --group cams --share 0 --tolerate 5"),
+                         ("--share", f"edge policy --group cams --set {tmp_path}/policy --share 10")]:
+        for member in new, old:
+            assert f"{option}: upgrade all servers" in member.cli(*line.split()).stderr, line
+    reply = new.raw().request("POST", path="/-/devices/groups/parcels", query={"name": "cams", "share": "20", "tolerate": "5"})
+    assert b"tolerate: upgrade all servers" in reply.body
 
 
 def test_a_cluster_is_upgraded_and_nobody_notices(

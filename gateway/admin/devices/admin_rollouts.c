@@ -141,7 +141,11 @@ int admin_rollout_step(struct request *r, const char *before, const char *name,
                        struct buf *defaults, struct err *err)
 {
     if (!is_available(r)) {
-        return 0;
+        return admin_has(r, "tolerate") && admin_number(r, "tolerate") < 100
+                   ? err_set(
+                         err, ERR_BAD_INPUT,
+                         "tolerate: upgrade all servers of the cluster first")
+                   : 0;
     }
     struct json_tree *was = json_tree_of(before);
     struct json_tree *is = json_tree_of((const char *)defaults->data);

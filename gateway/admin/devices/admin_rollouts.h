@@ -15,7 +15,8 @@ struct meta_device_group;
 struct request;
 
 /* Adds the record for the parcel or update @name to a group's new @defaults,
- * which were @before. It adds none while the cluster has an older server. */
+ * which were @before. While the cluster has an older server, it adds none, and
+ * refuses a ?tolerate that asks for a halt. */
 [[nodiscard]] int admin_rollout_step(struct request *r, const char *before,
                                      const char *name, struct buf *defaults,
                                      struct err *err);
