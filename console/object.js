@@ -109,12 +109,16 @@ async function tags(bucket, key, query, check) {
     list[0] ? facts(list) : hint("This object has no tags."));
 }
 
-// Only the server can tell which objects an erasure by pattern, subject or device selects.
+const fits = (pattern, names) => pattern.split("/").slice(0, -1)
+  .every((folder, i) => i + 1 < names.length && (folder === "*" ? names[i] : folder === names[i]));
+
+// Only the server can tell which objects an erasure by subject or device selects.
 async function afterHold(bucket, key) {
   const all = may("AdminErasures") && await adminAll("erasures", "erasures", "id").catch(() => null);
   const ids = (all?.erasures ?? []).filter((e) => e.bucket === bucket &&
     ["running", "blocked"].includes(e.state) && (["key", "version"].includes(e.selector)
-    ? e.key === key : e.selector !== "prefix" || key.startsWith(e.key))).map((e) => e.id);
+    ? e.key === key : e.selector !== "prefix" || key.startsWith(e.key)) &&
+    (e.selector !== "pattern" || fits(e.key, key.split("/")))).map((e) => e.id);
   return ids.length > 0
     ? `Erasure ${ids.join(", ")} is waiting, and may then destroy this version for good.`
     : "Any erasure or expiry that waits for this hold will then destroy this version for good.";

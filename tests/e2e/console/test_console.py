@@ -259,13 +259,16 @@ def test_a_calendar_says_when_what_may_go(page, store):
 def test_lifting_a_hold_names_the_erasure_that_waits(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="court", ObjectLockEnabledForBucket=True)
-    for key in "wanted/a", "other":
+    for key in "wanted/a", "d1/cam/a", "other":
         s3.put_object(Bucket="court", Key=key, Body=b"", ObjectLockLegalHoldStatus="ON")
     store.cli("erase", "s3://court/wanted/a")
-    page.go("#/object/court/wanted%2Fa")
-    page.press("Remove legal hold")
-    page.sees("is waiting", "dialog")
-    page.press("Cancel")
+    store.cli("erase", "s3://court/*/cam/", "--pattern")
+    for key, name in ("wanted%2Fa", "wanted"), ("d1%2Fcam%2Fa", "d1"):
+        page.go(f"#/object/court/{key}")
+        page.sees(name)
+        page.press("Remove legal hold")
+        page.sees("is waiting", "dialog")
+        page.press("Cancel")
     assert s3.head_object(Bucket="court", Key="wanted/a")["ObjectLockLegalHoldStatus"] == "ON"
     page.go("#/object/court/other")
     page.sees("other", "h1")
