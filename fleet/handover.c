@@ -87,19 +87,23 @@ enum handover_state handover_state_of(const struct json_node *settings,
                : HANDOVER_CHANGING;
 }
 
-static bool has_no_backlog(const struct json_node *settings, uint64_t number,
-                           const struct json_node *report)
+bool handover_place_has(const struct json_node *place, const char *bucket,
+                        const char *key)
 {
-    return handover_state_of(settings, number, report) == HANDOVER_DONE &&
-           json_u64_or(report, "former_backlog", 1) == 0;
+    return json_is_text(place, "bucket", bucket) &&
+           text_starts(key, json_text_or(place, "prefix", ""));
 }
 
-bool handover_drains(const struct json_node *settings, uint64_t number,
-                     const struct json_node *report)
+bool handover_is_former(const struct json_node *settings, const char *bucket,
+                        const char *key)
 {
-    JSON_EACH (place, handover_of(settings, number), "former") {
-        if (!json_is_true(place, "drained")) {
-            return has_no_backlog(settings, number, report);
+    const char *present = json_text_or(settings, "prefix", "");
+    const bool is_in_present = handover_place_has(settings, bucket, key);
+
+    JSON_EACH (place, settings, HANDOVER_FORMER) {
+        if (handover_place_has(place, bucket, key) &&
+            !(is_in_present && handover_place_has(place, bucket, present))) {
+            return true;
         }
     }
     return false;
@@ -111,6 +115,7 @@ bool handover_is_over(const struct json_node *settings, uint64_t number,
     if (handover_of(settings, number) == nullptr) {
         return json_at(settings, "handover") != nullptr;
     }
-    return has_no_backlog(settings, number, report) &&
+    return handover_state_of(settings, number, report) == HANDOVER_DONE &&
+           json_u64_or(report, "former_backlog", 1) == 0 &&
            json_u64_or(report, "former_recordings", 1) == 0;
 }

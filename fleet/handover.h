@@ -13,14 +13,13 @@
  * The store gives the device its new settings at once, with the member
  *
  *     "handover":{"number":N,"serial":N,"order":TEXT,"signature":HEX,
- *                 "former":[{"bucket":...,"prefix":...,"write_only":...,
- *                            "keeps":...,"drained":...}]}
+ *                 "former":[{"bucket":...,"prefix":...,"keeps":...}]}
  *
- * It counts only while the device has that number. The device may write to the
- * former places, and their erasures reach it. Once it has reported that their
- * backlog is delivered, they are "drained" for good, and it may only add kept
- * recordings to them. The store removes the member when the device reports that
- * it holds nothing from before the order (docs/internals/WIRE.md).
+ * It counts only while the device has that number. The erasures of the former
+ * places reach the device, and it can add objects there, but neither replace
+ * nor delete any. That holds from the order on, because whoever has the device
+ * could withhold its confirmation. The store removes the member when the device
+ * reports that it holds nothing from before the order (docs/internals/WIRE.md).
  *
  * Pure functions. Threads: any.
  */
@@ -71,10 +70,13 @@ enum handover_state : uint8_t {
 [[nodiscard]] enum handover_state handover_state_of(
     const struct json_node *settings, uint64_t number,
     const struct json_node *report);
-/* Returns true if @report drains a former place that is not drained yet. */
-[[nodiscard]] bool handover_drains(const struct json_node *settings,
-                                   uint64_t number,
-                                   const struct json_node *report);
+/* A @place has the members "bucket" and "prefix", as the settings do. */
+[[nodiscard]] bool handover_place_has(const struct json_node *place,
+                                      const char *bucket, const char *key);
+/* Returns true if @key is in a former place. Where that contains the present
+ * place, the latter is exempt. */
+[[nodiscard]] bool handover_is_former(const struct json_node *settings,
+                                      const char *bucket, const char *key);
 /* Returns true if the settings have a member "handover" that is needed no more.
  */
 [[nodiscard]] bool handover_is_over(const struct json_node *settings,

@@ -145,6 +145,30 @@ static bool settle_refusal(struct sync *s, uint64_t id, enum s3_verdict verdict,
     return true;
 }
 
+/* The store takes no deletion of a former owner's object. It has that in its
+ * audit log, and the deletion must not hold up the later objects of its key. */
+static void settle_taken(struct sync *s, uint64_t id)
+{
+    [[gnu::cleanup(buf_free)]] struct buf text = {};
+    struct spool_object o;
+    struct err err;
+
+    if (spool_reference_find(s->spool, id) != nullptr) {
+        sync_reference_rename(s, id);
+    } else if (spool_get(s->spool, id, &o, &text, &err) == 0 &&
+               o.kind == SPOOL_DELETE) {
+        tally_add(&s->refusals, o.key, o.key_len,
+                  "it is a former owner's, and was not deleted");
+        s->memory.refused++;
+        sync_delivered(s, id);
+    } else if (sync_own_key_is_renamed(s, id)) {
+        sync_rejected(s, id, "another object has its name");
+    } else {
+        sync_own_key_taken(s, id);
+        sync_plan_put_back(&s->plan, id);
+    }
+}
+
 /* True when the object is to go once more. */
 static bool settle(struct sync *s, uint64_t id, enum batch_status status)
 {
@@ -163,12 +187,7 @@ static bool settle(struct sync *s, uint64_t id, enum batch_status status)
             return settle_refusal(s, id, S3_VERDICT_INVALID, "",
                                   "the cluster rejected the object as invalid");
         case BATCH_NAME_TAKEN:
-            if (spool_reference_find(s->spool, id) != nullptr) {
-                sync_reference_rename(s, id);
-            } else {
-                sync_own_key_taken(s, id);
-                sync_plan_put_back(&s->plan, id);
-            }
+            settle_taken(s, id);
             break;
         case BATCH_RETRY:
         case BATCH_STATUS_END:

@@ -99,14 +99,17 @@ void sync_large_refused(struct sync *s, const struct uplink_answer *a,
                         const struct s3_outcome *o)
 {
     struct large *l = s->large;
+    const bool is_taken =
+        http_field(a->head, BATCH_NAME_TAKEN_HEADER) != nullptr;
+    const bool may_rename =
+        l->is_conditional || (is_taken && !sync_own_key_is_renamed(s, l->id));
 
     if (s->store == nullptr && sync_conflict(a) != 0) {
         sync_copied(s, l->sequence);
-    } else if (l->is_reference &&
-               http_field(a->head, BATCH_NAME_TAKEN_HEADER) != nullptr) {
+    } else if (l->is_reference && is_taken) {
         sync_reference_rename(s, l->id);
         sync_large_abandon(s);
-    } else if (l->is_conditional && sync_own_key_heed(s, l->id, a, o)) {
+    } else if (may_rename && sync_own_key_heed(s, l->id, a, o)) {
         start_over(s, o);
     } else {
         follow_blame(s, a, o);

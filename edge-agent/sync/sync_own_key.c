@@ -7,12 +7,15 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/digest.h"
 #include "edge-agent/spool/spool_reference.h"
 #include "edge-agent/sync/sync_upload.h"
 #include "fleet/batch.h"
 #include "policy/metadata.h"
 
 #define NONCE_HEADER METADATA_HEADER METADATA_OWN "nonce"
+
+constexpr size_t KEY_MAX = 1024; /* S3: without the bucket */
 
 struct entry {
     uint64_t id;
@@ -45,7 +48,7 @@ void own_key_make(const char *key, size_t len, uint64_t time_ms, uint64_t nonce,
     const char *dot = memrchr(name, '.', (size_t)(end - name));
     char time[TEXT_TIME_MAX];
 
-    CHECK(nonce != 0); /* Other objects are meant to replace. */
+    CHECK(nonce != 0);
     if (dot == nullptr) {
         dot = end;
     }
@@ -140,13 +143,39 @@ bool sync_own_key_is_conditional(const struct sync *s,
 
 /* ---- requests and answers ---- */
 
+/* An object without a nonce needs the same own key after a restart. */
+static uint64_t substitute_nonce(const struct spool_object *o)
+{
+    const uint64_t facts[] = {o->id, o->time_ms};
+
+    return (uint64_t)crc32c(0, facts, sizeof facts) << 32 | 1;
+}
+
+/* The intake leaves room for the suffix only in a key with a nonce. */
+static size_t fitting_len(const struct spool_object *o)
+{
+    const char *slash = memchr(o->key, '/', o->key_len);
+    size_t len = (slash != nullptr ? (size_t)(slash - o->key) + 1 : 0) +
+                 KEY_MAX - INTAKE_OWN_KEY_BYTES;
+
+    if (len >= o->key_len) {
+        return o->key_len;
+    }
+    while (len > 0 && !text_utf8(o->key, len)) {
+        len--;
+    }
+    return len;
+}
+
 static int own_name(const struct sync *s, const struct spool_object *o,
                     struct buf *out, struct err *err)
 {
     [[gnu::cleanup(buf_free)]] struct buf key = {};
     struct spool_object renamed = *o;
+    const uint64_t nonce = intake_nonce(o);
 
-    own_key_make(o->key, o->key_len, o->time_ms, intake_nonce(o), &key);
+    own_key_make(o->key, fitting_len(o), o->time_ms,
+                 nonce != 0 ? nonce : substitute_nonce(o), &key);
     renamed.key = (const char *)key.data;
     renamed.key_len = (uint16_t)key.len;
     return sync_first_name(s, &renamed, out, err);
@@ -155,7 +184,6 @@ static int own_name(const struct sync *s, const struct spool_object *o,
 int sync_object_name(const struct sync *s, const struct spool_object *o,
                      struct buf *out, struct err *err)
 {
-    /* The intake takes no object whose own key would be too long. */
     return sync_own_key_is_renamed(s, o->id) ? own_name(s, o, out, err)
                                              : sync_first_name(s, o, out, err);
 }
@@ -227,7 +255,8 @@ void sync_own_key_resume(struct sync *s, const struct spool_object *o,
     struct err err;
 
     /* No upload can have begun under a name that cannot be made. */
-    if (nonce_of(s, o) == 0 || own_name(s, o, &name, &err) != 0) {
+    if (spool_reference_find(s->spool, o->id) != nullptr ||
+        own_name(s, o, &name, &err) != 0) {
         return;
     }
     buf_char(&path, '/');

@@ -6,6 +6,9 @@
  * its time and its nonce (struct intake_what) before the extension. No other
  * object has that key, so no condition is needed there.
  *
+ * In the place of a former owner, the cluster applies that condition to every
+ * object (fleet/handover.h), so any of them may get an own key.
+ *
  * Nothing of this is saved. After a restart the object tries its first key
  * again, and gets the same answer. The cluster recognizes a repeat before it
  * tests the condition, and the object has the same mark under both keys.

@@ -335,6 +335,13 @@ bool edge_reply_refused(struct request *r, int code)
         reply_header(r, EDGE_CONFLICT, "%s", request_header(r, SEQUENCE));
         return true;
     }
+    if (code == ERR_PRECONDITION &&
+        access_only_adds(r->user, r->bucket, r->key)) {
+        reply_error(r, S3_PreconditionFailed,
+                    "a device replaces no object of its former owner");
+        reply_header_text(r, BATCH_NAME_TAKEN_HEADER, "true");
+        return true;
+    }
     if (!is_delivery(r) || (code != ERR_DENIED && code != ERR_LIMIT)) {
         return false;
     }

@@ -320,8 +320,6 @@ static size_t put_former(const struct facts *f, const struct json_node *order,
         json_write_object(w, nullptr);
         json_write_text(w, "bucket", json_text_or(f->settings, "bucket", ""));
         json_write_text(w, "prefix", json_text_or(f->settings, "prefix", ""));
-        json_write_bool(w, "write_only",
-                        json_is_true(f->settings, "write_only"));
         json_write_bool(w, "keeps", json_is_true(f->settings, "policy.keeps"));
         json_write_end(w);
         count++;
@@ -414,33 +412,16 @@ int device_handover_row(struct store *store, const struct meta_device *d,
 
 /* ---- afterwards ---- */
 
-static void put_drained(struct json_writer *w, const struct json_node *handover)
-{
-    json_write_object(w, "handover");
-    copy_except(w, handover, STRINGS("former"));
-    json_write_array(w, "former");
-    JSON_EACH (place, handover, "former") {
-        json_write_object(w, nullptr);
-        copy_except(w, place, STRINGS("drained"));
-        json_write_bool(w, "drained", true);
-        json_write_end(w);
-    }
-    json_write_end(w);
-    json_write_end(w);
-}
-
-/* Fills the zeroed @out with @settings, in which @put writes @handover in place
- * of that member. @handover may be NULL. */
+/* Fills the zeroed @out with @settings, but with @handover as that member.
+ * @handover may be NULL. */
 static void rewrite(const char *iam, const struct json_node *settings,
-                    const struct json_node *handover,
-                    void (*put)(struct json_writer *, const struct json_node *),
-                    struct device_row *out)
+                    const struct json_node *handover, struct device_row *out)
 {
     struct json_writer w = json_write_start(&out->settings);
 
     copy_except(&w, settings, STRINGS("handover"));
     if (handover != nullptr) {
-        put(&w, handover);
+        device_copy_member(&w, handover);
     }
     json_write_finish(&w);
     device_row_derive_rights(out, device_may_read(iam));
@@ -460,7 +441,7 @@ void device_handover_inherit(const struct meta_device *old,
 
     if (is_same_place(json_tree_root(tree), f.settings)) {
         rewrite((const char *)row->iam.data, json_tree_root(tree), handover,
-                device_copy_member, &next);
+                &next);
         device_row_free(row);
         *row = next;
     }
@@ -473,14 +454,10 @@ int device_handover_settle(struct request *r, struct meta_device *d,
     [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, nullptr);
     [[gnu::cleanup(device_row_free)]] struct device_row row = {};
 
-    if (handover_is_over(f.settings, d->number, report)) {
-        rewrite(d->policy, f.settings, nullptr, nullptr, &row);
-    } else if (handover_drains(f.settings, d->number, report)) {
-        rewrite(d->policy, f.settings, handover_of(f.settings, d->number),
-                put_drained, &row);
-    } else {
+    if (!handover_is_over(f.settings, d->number, report)) {
         return 0;
     }
+    rewrite(d->policy, f.settings, nullptr, &row);
     const struct command_device next = {
         .name = bytes_of(d->name),
         .policy = bytes_of_buf(&row.iam),

@@ -39,8 +39,8 @@ struct store;
 /* Gives the former places of @old to the @row that replaces it. */
 void device_handover_inherit(const struct meta_device *old,
                              struct device_row *row);
-/* Ends those rights of @d at its former places that a new enrolment, or its new
- * @report, shows to be needless, and updates @d. @report may be NULL. */
+/* Ends the rights of @d at its former places if a new enrolment, or its new
+ * @report, shows them to be needless, and updates @d. @report may be NULL. */
 [[nodiscard]] int device_handover_settle(struct request *r,
                                          struct meta_device *d,
                                          const struct json_node *report,

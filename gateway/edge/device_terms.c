@@ -14,7 +14,6 @@
 #include "crypto/seal/seal_key.h"
 #include "crypto/seal/seal_name.h"
 #include "fleet/handover.h"
-#include "fleet/keep_orders.h"
 #include "gateway/s3/sealed/edge_open.h"
 #include "meta/command/revision.h"
 #include "meta/meta.h"
@@ -298,7 +297,7 @@ char *device_terms_of(const char *iam, const char *settings)
     return (char *)out.data;
 }
 
-/* A @place has the members "bucket", "prefix" and "write_only". */
+/* A @place has the members "bucket" and "prefix". */
 static void put_resource(struct json_writer *w, const char *name,
                          const struct json_node *place)
 {
@@ -307,16 +306,14 @@ static void put_resource(struct json_writer *w, const char *name,
 }
 
 static void put_allowance(struct json_writer *w, const struct json_node *place,
-                          bool may_read)
+                          bool may_delete, bool may_read)
 {
     json_write_object(w, NULL);
     json_write_text(w, "Effect", "Allow");
     json_write_array(w, "Action");
-    if (!json_is_true(place, "drained")) {
-        json_write_text(w, NULL, "s3:PutObject");
-        if (!json_is_true(place, "write_only")) {
-            json_write_text(w, NULL, "s3:DeleteObject");
-        }
+    json_write_text(w, NULL, "s3:PutObject");
+    if (may_delete) {
+        json_write_text(w, NULL, "s3:DeleteObject");
     }
     json_write_text(w, NULL, "s3:AbortMultipartUpload");
     json_write_text(w, NULL, "s3:ListMultipartUploadParts");
@@ -328,23 +325,6 @@ static void put_allowance(struct json_writer *w, const struct json_node *place,
     json_write_end(w);
 }
 
-/* An object with a recording's period replaces no other (kept_names.h). */
-static void put_recordings_allowance(struct json_writer *w,
-                                     const struct json_node *place)
-{
-    json_write_object(w, nullptr);
-    json_write_text(w, "Effect", "Allow");
-    json_write_text(w, "Action", "s3:PutObject");
-    put_resource(w, "Resource", place);
-    json_write_object(w, "Condition");
-    json_write_object(w, "Null");
-    json_write_text(w, "s3:x-amz-meta-" KEEP_RECORDED, "false");
-    json_write_text(w, "s3:x-amz-copy-source", "true");
-    json_write_end(w);
-    json_write_end(w);
-    json_write_end(w);
-}
-
 /* It holds whatever a bucket's policy grants to devices. */
 static void begin_denial(struct json_writer *w)
 {
@@ -353,55 +333,27 @@ static void begin_denial(struct json_writer *w)
     json_write_text(w, "Action", "s3:Delete*");
 }
 
-/* The deletions in the backlog of a former owner who allowed them still pass.
- */
-static void put_write_only(struct json_writer *w,
-                           const struct json_node *settings)
-{
-    const char *prefix = json_text_or(settings, "prefix", "");
-    size_t exempt = 0;
-
-    begin_denial(w);
-    JSON_EACH (place, settings, HANDOVER_FORMER) {
-        if (json_is_true(place, "write_only") ||
-            json_is_true(place, "drained") ||
-            (json_is_text(place, "bucket",
-                          json_text_or(settings, "bucket", "")) &&
-             text_starts(prefix, json_text_or(place, "prefix", "")))) {
-            continue;
-        }
-        if (exempt++ == 0) {
-            json_write_array(w, "NotResource");
-        }
-        put_resource(w, NULL, place);
-    }
-    if (exempt == 0) {
-        json_write_text(w, "Resource", "*");
-    } else {
-        json_write_end(w);
-    }
-    json_write_end(w);
-}
-
 void device_row_derive_rights(struct device_row *row, bool may_read)
 {
     struct json_tree *tree = json_tree_of((const char *)row->settings.data);
     const struct json_node *settings = json_tree_root(tree);
+    const bool write_only = json_is_true(settings, "write_only");
     struct json_writer w = json_write_start(&row->iam);
 
     CHECK(settings != nullptr);
     json_write_text(&w, "Version", "2012-10-17");
     json_write_array(&w, "Statement");
-    put_allowance(&w, settings, may_read);
-    if (json_is_true(settings, "write_only")) {
-        put_write_only(&w, settings);
+    put_allowance(&w, settings, !write_only, may_read);
+    if (write_only) {
+        begin_denial(&w);
+        json_write_text(&w, "Resource", "*");
+        json_write_end(&w);
     }
+    /* No policy can forbid a replacement, so access_only_adds does that. */
     JSON_EACH (place, settings, HANDOVER_FORMER) {
-        put_allowance(&w, place, false);
-        if (json_is_true(place, "drained")) {
-            put_recordings_allowance(&w, place);
-        }
-        if (json_is_true(place, "write_only")) {
+        put_allowance(&w, place, false, false);
+        if (!handover_place_has(place, json_text_or(settings, "bucket", ""),
+                                json_text_or(settings, "prefix", ""))) {
             begin_denial(&w);
             put_resource(&w, "Resource", place);
             json_write_end(&w);

@@ -206,6 +206,11 @@ static bool judge(struct batch *b, const struct batch_object *o,
     if (!good) {
         log_item(b, item, ERR_DENIED);
     }
+    /* A denied deletion would hold up the later objects of its key for ever. */
+    if (item->deletes && !good &&
+        access_only_adds(b->r->user, bucket, o->key)) {
+        item->status = BATCH_NAME_TAKEN;
+    }
     return good;
 }
 
@@ -379,7 +384,8 @@ static int check_name(const struct batch *b, const struct batch_object *o,
 static int choose_condition(struct batch *b, const struct batch_object *o,
                             struct item *item, struct err *err)
 {
-    if ((o->flags & BATCH_IF_FREE) == 0) {
+    item->needs_free_key = access_only_adds(b->r->user, item->bucket, o->key);
+    if (item->needs_free_key || (o->flags & BATCH_IF_FREE) == 0) {
         return 0;
     }
     if (b->asked == nullptr || strcmp(b->asked, item->bucket) != 0) {

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_attrs.h"
+#include "store/identity/access.h"
 
 #define DECLARED_IF_MATCH S3_ATTRS_DECLARED "if-match"
 #define DECLARED_IF_NONE_MATCH S3_ATTRS_DECLARED "if-none-match"
@@ -172,6 +173,10 @@ bool s3_put_conditions(struct request *r, struct meta_condition *out)
                                  request_header(r, "if-none-match"), out,
                                  &refusal, &why)) {
         return reply_refuse(r, refusal, "%s", why);
+    }
+    if (out->if_none_match == nullptr &&
+        access_only_adds(r->user, r->bucket, r->key)) {
+        out->if_none_match = mem_strdup("*");
     }
     return true;
 }

@@ -54,7 +54,8 @@ char *s3_etag_parse(const char *text);
 bool s3_put_conditions_parse(const char *if_match, const char *if_none_match,
                              struct meta_condition *out, enum s3_error *refusal,
                              const char **why);
-/* The same of @r's headers; false: a reply was made. */
+/* The same of @r's headers; false: a reply was made. Where the caller may only
+ * add objects, the key must be free in any case. */
 bool s3_put_conditions(struct request *r, struct meta_condition *out);
 void s3_put_conditions_free(struct meta_condition *c);
 

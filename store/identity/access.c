@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
+#include "base/json/json_tree.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -19,6 +20,7 @@
 #include "base/threads/lane.h"
 #include "client/credentials.h"
 #include "fleet/agent_needs.h"
+#include "fleet/handover.h"
 #include "meta/propose.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/history/meta_access_origin.h"
@@ -158,6 +160,7 @@ static void user_drop(struct counted *it)
         iam_free(u->account_policy);
         iam_free(u->key_policy);
         iam_list_free(&u->tags);
+        json_tree_free(u->handed_over);
         mem_wipe(u->secret_key, strlen(u->secret_key));
         free(u->secret_key);
         free(u);
@@ -169,6 +172,13 @@ void access_user_free(struct access_user *u)
     if (u != NULL) {
         user_drop(&u->counted);
     }
+}
+
+bool access_only_adds(const struct access_user *u, const char *bucket,
+                      const char *key)
+{
+    return u != nullptr && u->handed_over != nullptr && key != nullptr &&
+           handover_is_former(json_tree_root(u->handed_over), bucket, key);
 }
 
 static void bucket_drop(struct counted *it)
@@ -796,6 +806,12 @@ static int device_read(struct store *store, const char *number,
     u = user_new(name, "", false);
     u->device = row.number;
     u->least_agent = agent_least_to_deliver(row.settings);
+    u->handed_over = json_tree_of(row.settings);
+    if (json_first(json_tree_root(u->handed_over), HANDOVER_FORMER) ==
+        nullptr) {
+        json_tree_free(u->handed_over); /* A fleet has many thousands. */
+        u->handed_over = nullptr;
+    }
     memcpy(u->key, row.fingerprint, sizeof u->key);
     rc = iam_read(IAM_IDENTITY, NULL, row.policy, row.policy_len, &u->policy,
                   &why);

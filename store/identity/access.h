@@ -26,6 +26,7 @@
 struct access;
 struct credentials;
 struct err;
+struct json_tree;
 struct store;
 struct s3_lifecycle;
 struct s3_logging;
@@ -80,6 +81,7 @@ struct access_user {
     /* The device's number, or 0 if the user is not a device. */
     uint64_t device;
     const char *least_agent;       /* see agent_least_to_deliver */
+    struct json_tree *handed_over; /* its settings, if it has former places */
     uint8_t key[META_FINGERPRINT]; /* fingerprint of a device's public key */
     /* The fields below describe the access key that was used to look up the
      * user. */
@@ -185,6 +187,10 @@ int access_role(struct store *store, const char *row, struct access_user **out,
 int access_device(struct store *store, uint64_t number,
                   struct access_user **out, struct err *err);
 void access_user_free(struct access_user *u); /* accepts NULL */
+/* Returns true if @u is a device, and @key is a former owner's
+ * (fleet/handover.h). Its writes then need a free key. @u may be NULL. */
+[[nodiscard]] bool access_only_adds(const struct access_user *u,
+                                    const char *bucket, const char *key);
 /* Looks up a bucket. Returns ERR_NO_BUCKET if the local copy of the catalogue
  * lacks it. Any other error means that the lookup failed. */
 int access_bucket(struct store *store, const char *bucket,

@@ -76,7 +76,7 @@ bool free_key_relax(struct request *r, struct meta_condition *c)
                     &err)) {
         return false;
     }
-    if (!needed) {
+    if (!needed && !access_only_adds(r->user, r->bucket, r->key)) {
         free((char *)c->if_none_match);
         c->if_none_match = nullptr;
     }

@@ -29,6 +29,7 @@
 #include "meta/tables/usage/meta_limit.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
+#include "store/identity/access.h"
 #include "store/objects/s3_move.h"
 #include "store/store.h"
 
@@ -365,7 +366,9 @@ static bool may_put(struct request *r, const char *key, const struct buf *attrs)
     bool good;
 
     s3_values_member(&values, r, attrs);
-    good = s3_may_put(r, &e, s3_grants_asked(r));
+    /* A member has no condition, so it could replace an object. */
+    good = s3_may_put(r, &e, s3_grants_asked(r)) &&
+           !access_only_adds(r->user, r->bucket, key);
     buf_free(&values);
     return good;
 }

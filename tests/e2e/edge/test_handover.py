@@ -3,12 +3,15 @@
 Method: real agents at a real store, over a line that can be cut. A fake gateway offers orders that a store would not.
 """
 import contextlib
+import hashlib
 import io
 import json
 import os
 import pathlib
+import re
 import tarfile
 import time
+import urllib.parse
 
 import pytest
 
@@ -27,6 +30,7 @@ gateway = edge_at_gateway.gateway
 make_device = edge_at_gateway.make_device
 GATHER = {"gather": [{"prefix": "t/", "wait": "24h"}]}
 KEEP = {"keep": [{"prefix": "cam/", "size": "64MiB"}]}
+INIT, FRAGMENT = "\0\0\0\10moov", "\0\0\0\10styp\0\0\0\10moof\0\0\0\10mdat"
 
 
 @pytest.fixture(scope="module")
@@ -280,18 +284,12 @@ def test_the_place_decides_when_the_cluster_decrypts(store, customer, signer):
     customer("second", terms=("--seal", "cluster", "--write-only"))
     d = Machine(former, "meter", "--update-key", signer.public, "--hours", util.distant_hours())
     assert "go on delivering" in refusal(store, "move", "meter", "--group", "second")
-    d.give("gone", b"old")
-    d.flush()
-    kill(d)
+    d.give("before", b"old")
     edge(store, "move", "meter", "--group", "second", "--key", signer.path)
-    d.line.down = True
-    d.start()
-    assert d.ask("DELETE", "/this-device/gone")[0] == 204
-    d.line.down = False
     d.reaches("done")
     d.give("after", b"new")
     d.flush()
-    assert former.keys() == []
+    assert former.keys() == ["first/meter/before"]
     assert store.s3.get_object(Bucket="second", Key="second/meter/after")["Body"].read() == b"new"
 
 
@@ -364,6 +362,12 @@ class Holder(edge_device.Device):
                     "archive": ("PUT", path, archive.getvalue(), {**clip, "x-amz-meta-snowball-auto-extract": "true"}),
                     "deletion": ("DELETE", path)}
         with contextlib.closing(self):
+            status, begun = self.ask("POST", path + "?uploads")[:2]
+            if status == 200:
+                upload = path + "?uploadId=" + re.search(rb"<UploadId>(.*)</UploadId>", begun)[1].decode()
+                assert self.ask("PUT", upload + "&partNumber=1", b"x")[0] == 200
+                requests["upload in parts"] = ("POST", upload, "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"
+                                               f"{hashlib.md5(b'x').hexdigest()}</ETag></Part></CompleteMultipartUpload>")
             return ([way for way, item in items.items() if self.batch([item])[item.sequence] == edge_device.STORED] +
                     [way for way, request in requests.items() if self.ask(*request)[0] not in (403, 412)])
 
@@ -371,21 +375,49 @@ class Holder(edge_device.Device):
         self.disconnect()
 
 
-def test_after_the_backlog_a_device_only_adds_recordings(store, customer, signer):
-    former, new = customer("buses", KEEP, versioned=False), customer("coaches", KEEP)
-    d = Machine(former, "bus", "--update-key", signer.public)
-    clips = {"cam/small": "s", "cam/large": "l" * 300_000}
-    for name, text in {**clips, "trip": "old"}.items():
-        d.give(name, text.encode(), x_godwit_duration="1ms")
-    d.flush()
-    new.takes(d, signer)
-    d.reaches("done")
+@pytest.mark.parametrize("name, versioned", [("buses", False), ("trains", True)])
+def test_from_the_order_on_a_device_only_adds_to_its_former_place(store, customer, signer, name, versioned):
+    former, new = customer(name, KEEP, versioned=versioned), customer(f"after-{name}", KEEP)
+    d = Machine(former, name[:3], "--update-key", signer.public)
+    objects = {"cam/clip": "clip", "trip": "trip"}
+    for key, text in objects.items():
+        d.give(key, text.encode(), x_godwit_duration="1ms")
     fetch(d)
-    wait(lambda: d.flush() or len(former.keys()) == 3)
+    wait(lambda: d.flush() or len(former.keys()) == 2)
     kill(d)
-    for name in "trip", "cam/small":
-        assert Holder(store, d.data).changes("buses", f"buses/bus/{name}") == []
-    assert former.has(d) == {**clips, "trip": "old"}
+    new.takes(d, signer)
+    for key in former.keys():
+        assert Holder(store, d.data).changes(name, key) == []
+    assert former.has(d) == objects
+    with contextlib.closing(Holder(store, d.data)) as holder:
+        late = Item(9010, f"{name}/{d.name}/late", b"x", name)
+        assert [holder.batch([late])[9010] for _ in range(2)] == [edge_device.STORED, edge_device.REPEATED]
+
+
+@pytest.mark.parametrize("name", ["signed", "unsigned"])
+def test_a_backlog_that_reuses_keys_arrives_whole_and_replaces_nothing(store, customer, signer, name):
+    former, new = customer(name, versioned=False), customer(f"after-{name}")
+    d = Machine(former, name[:3], "--update-key", signer.public, "--hours", util.distant_hours())
+    longest = "l" * (1023 - len(f"{name}/{d.name}/") - 28) + "é" * 14 + "l"
+    delivered = {"state.json": "0", "large": "0", "gone": "0", longest: "0"}
+    for key, text in delivered.items():
+        d.give(urllib.parse.quote(key), text.encode())
+    d.flush()
+    d.cut_off()
+    assert d.ask("DELETE", "/this-device/gone")[0] == 204
+    backlog = [("state.json", "1"), ("state.json", "2"), ("large", "3" * 300_000), ("gone", "4"), (longest, "5")]
+    for key, text in backlog:
+        d.give(urllib.parse.quote(key), text.encode())
+    new.takes(d, signer if name == "signed" else Owner(signer.folder / d.name))
+    d.line.down = False
+    d.reaches("done" if name == "signed" else "refused")
+    d.flush()
+    found = former.has(d)
+    assert {key: found.pop(key, None) for key in delivered} == delivered
+    assert sorted((text, key[:4]) for key, text in found.items()) == [(text, key[:4]) for key, text in backlog]
+    assert wait(lambda: d.flush() or d.shown()["report"]["refused"]) == 1
+    wait(lambda: re.search(f"DeleteObject.*{name}/{d.name}/gone", cli(store, "audit", "ls", "--bucket", name)[1]))
+    assert (d.status()["set_aside_objects"], d.shown()["report"]["shed"], new.keys()) == (0, 0, [])
 
 
 def test_a_handover_ends_the_former_owners_enrolment_code(store, customer, signer, tmp_path):

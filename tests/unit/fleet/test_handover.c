@@ -113,34 +113,28 @@ static void only_the_device_ends_a_handover(void **)
     }
 }
 
-#define WITH_FORMER(places) \
-    "{\"handover\":{\"number\":3,\"serial\":8,\"former\":[" places "]}}"
-#define DRAINED "{\"drained\":true}"
-
-static void only_a_delivered_backlog_drains_a_place(void **)
+static void the_longer_prefix_decides_whose_a_key_is(void **)
 {
     static const struct {
-        const char *settings, *report;
-        bool drains;
+        const char *bucket, *key;
+        bool is_former;
     } rows[] = {
-        {WITH_FORMER("{}"), SAID(8, 0, 1), true},
-        {WITH_FORMER(DRAINED ",{}"), SAID(8, 0, 1), true},
-        {WITH_FORMER(DRAINED), SAID(8, 0, 1), false},
-        {WITH_FORMER("{}"), SAID(8, 1, 1), false},
-        {WITH_FORMER("{}"), SAID(7, 0, 1), false},
-        {WITH_FORMER("{}"), nullptr, false},
+        {"a", "old/x", true},      {"a", "older/x", false},
+        {"c", "old/x", false},     {"b", "top/x", true},
+        {"b", "top/new/x", false}, {"b", "top/new/in/x", true},
     };
+    struct json_tree *settings = json_tree_of(
+        "{\"bucket\":\"b\",\"prefix\":\"top/new/\",\"handover\":{\"former\":["
+        "{\"bucket\":\"a\",\"prefix\":\"old/\"},"
+        "{\"bucket\":\"b\",\"prefix\":\"top/\"},"
+        "{\"bucket\":\"b\",\"prefix\":\"top/new/in/\"}]}}");
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct json_tree *settings = json_tree_of(rows[i].settings);
-        struct json_tree *report = json_tree_of(rows[i].report);
-
-        assert_int_equal(handover_drains(json_tree_root(settings), 3,
-                                         json_tree_root(report)),
-                         rows[i].drains);
-        json_tree_free(settings);
-        json_tree_free(report);
+        assert_int_equal(handover_is_former(json_tree_root(settings),
+                                            rows[i].bucket, rows[i].key),
+                         rows[i].is_former);
     }
+    json_tree_free(settings);
 }
 
 int main(void)
@@ -148,7 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_refusal_has_its_reason),
         cmocka_unit_test(only_the_device_ends_a_handover),
-        cmocka_unit_test(only_a_delivered_backlog_drains_a_place),
+        cmocka_unit_test(the_longer_prefix_decides_whose_a_key_is),
     };
 
     return cmocka_run_group_tests(tests, nullptr, nullptr);
