@@ -21,6 +21,7 @@ function stateOf(p) {
   if (p.state === "delivering") return badge("warn", "on its way");
   if (p.state !== "done") return badge(p.state === "failed" ? "bad" : "off", p.state);
   if (p.delivered_objects === 0 && !p.delivered?.length) return badge("off", "nothing there");
+  if (p.lacks_init) return badge("bad", "not playable");
   return p.incomplete || p.missing?.length || p.gaps_under ? badge("warn", "done, with gaps")
     : badge("good", "done");
 }
@@ -35,6 +36,7 @@ function progressOf(p) {
   [p.devices && `${count(p.done)} of ${some(p.devices, "device")} done`,
     p.skipped && `${count(p.skipped)} not asked: no keep rule, or not enrolled`,
     p.error, isOpen(p) && p.waiting_reason, p.gaps_under && `A part is not there below ${p.gaps_under}`,
+    p.lacks_init && "Some clips have no initialization segment, because the device has changed hands. Restart its recorder",
     p.estimated && "A part of the delivered time is an estimate",
     p.uncertain_objects && `${some(p.uncertain_objects, "undated object")} may belong to it`,
   ].filter(Boolean).map((words) => h("div", {}, aside(words)))];

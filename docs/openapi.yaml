@@ -3431,6 +3431,7 @@ components:
         pending: {$ref: "#/components/schemas/Periods"}
         missing: {$ref: "#/components/schemas/Periods"}
         estimated: {$ref: "#/components/schemas/Periods", description: "Delivered time within these may have gaps. It is absent if there is none"}
+        lacks_init: {type: boolean, description: "Some clips cannot be played, because the device has had no initialization segment for them since it changed hands"}
         gaps_under: {type: string, description: "The prefixes of the rules that lack a part of what counts as delivered"}
         unprotected_bytes: {type: integer, description: "They are pending, but new recordings may displace them"}
         uncertain_objects: {type: integer, description: "They have no date, but may belong to the period"}

@@ -54,6 +54,20 @@ bool init_segment_is_content(const uint8_t *bytes, size_t len)
     return has_tracks && at == len;
 }
 
+bool init_segment_is_needed_by(const uint8_t head[INIT_SEGMENT_HEAD])
+{
+    static const char *const first_boxes[] = {"styp", "sidx", "moof", "emsg",
+                                              "prft"};
+
+    /* No such box has 16 MiB, so its size tells it from a text. */
+    for (size_t i = 0; i < sizeof first_boxes / sizeof first_boxes[0]; i++) {
+        if (head[0] == 0 && memcmp(head + 4, first_boxes[i], 4) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint32_t init_segment_stream(const char *key, size_t len)
 {
     uint32_t hash = 0;

@@ -21,6 +21,11 @@ bool init_segment_is_clearly_named(const char *key);
 /* Returns true for MP4 that describes tracks and has no frames. So keeping it
  * keeps no recording. */
 bool init_segment_is_content(const uint8_t *bytes, size_t len);
+/* Returns true if an object that begins with @head is a segment of fragmented
+ * MP4, which has frames but does not describe its tracks. */
+constexpr size_t INIT_SEGMENT_HEAD = 8;
+[[nodiscard]] bool init_segment_is_needed_by(
+    const uint8_t head[INIT_SEGMENT_HEAD]);
 /* Returns the length of the key's folder, with its slash. The objects in and
  * below that folder need it. */
 size_t init_segment_folder_len(const char *key, size_t len);

@@ -216,6 +216,9 @@ void keep_progress_write_outcome(struct json_writer *w,
     if (p->estimated.count > 0) {
         periods_write(w, "estimated", &p->estimated, false);
     }
+    if (p->lacks_init) {
+        json_write_bool(w, "lacks_init", true);
+    }
     if (p->gaps_under[0] != '\0') {
         json_write_text(w, "gaps_under", p->gaps_under);
     }
@@ -230,6 +233,7 @@ int keep_progress_read(const struct json_node *item, struct keep_progress *out,
         .until_ms = json_u64_or(item, "until", 0),
         .urgent = json_is_true(item, "urgent"),
         .finished = json_is_true(item, "finished"),
+        .lacks_init = json_is_true(item, "lacks_init"),
         .delivered_objects = read_count(item, "delivered_objects"),
         .delivered_bytes = read_count(item, "delivered_bytes"),
         .pending_objects = read_count(item, "pending_objects"),

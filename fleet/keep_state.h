@@ -62,6 +62,7 @@ struct keep_progress {
     bool urgent;
 
     bool finished;
+    bool lacks_init; /* Some clips have no initialization segment. */
     struct periods delivered, pending, missing;
     struct periods estimated; /* where @delivered may have gaps */
     uint64_t delivered_objects, delivered_bytes;

@@ -201,6 +201,12 @@ static int check_done(const struct json_node *request, struct err *err)
                            ? "was cancelled"
                            : "failed");
     }
+    ANSWER_EACH (d, request, "devices") {
+        if (json_is_true(d, "lacks_init")) {
+            return err_set(err, ERR_PRECONDITION, "%s: " KEPT_LACKS_INIT,
+                           answer_text(d, "name"));
+        }
+    }
     if (answer_u64(request, "totals.incomplete") > 0) {
         return err_set(err, ERR_PRECONDITION,
                        "a part of the period is not there; all other parts "

@@ -144,6 +144,9 @@ static void print_device(const struct json_node *request,
                      "gaps          a part of the delivered time is not there "
                      "under {gaps_under}\n");
     }
+    if (json_is_true(d, "lacks_init")) {
+        puts("not playable  " KEPT_LACKS_INIT);
+    }
     if (!has_stopped(d)) {
         answer_print_set(
             d,
@@ -174,7 +177,8 @@ static const char *kind_of_device(const struct json_node *d)
         return "devices that have not finished";
     }
     return answer_list(d, "missing")->count > 0 ||
-                   *answer_text(d, "gaps_under?") != '\0'
+                   *answer_text(d, "gaps_under?") != '\0' ||
+                   json_is_true(d, "lacks_init")
                ? "devices that lack a part"
                : "devices that delivered everything";
 }

@@ -24,4 +24,8 @@ void kept_print_list(const struct json_node *page);
 /* Prints the lines of `godwit edge show` for an answer of /-/devices/kept. */
 void kept_print_holdings(const struct json_node *kept);
 
+#define KEPT_LACKS_INIT                                                  \
+    "some clips have no initialization segment, because the device has " \
+    "changed hands; restart its recorder"
+
 #endif

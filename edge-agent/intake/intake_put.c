@@ -7,12 +7,14 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/settings/config.h"
 #include "base/text.h"
 #include "crypto/seal/age.h"
 #include "edge-agent/intake/gather.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "fleet/edge_policy.h"
+#include "fleet/init_segment.h"
 
 #define PART INTAKE_SMALL
 #define CHUNK_OVERHEAD 32 /* its tag, and the head of a block of zstd */
@@ -37,6 +39,8 @@ struct intake_put {
     uint8_t digest[PRIM_MD5];
     bool digested;
     bool large;
+    uint8_t head[INIT_SEGMENT_HEAD];
+    bool needs_init;
     struct shrink *stream;        /* of a large one that pays */
     struct buf shrunk;            /* secret */
     struct redact_stream *redact; /* NULL: no fields are to be left out */
@@ -477,12 +481,30 @@ static int become_large(struct intake_put *p, const uint8_t *bytes, size_t len,
     return take_more(p, p->text.data, p->text.len, err);
 }
 
+/* A segment of fragmented MP4 must come after its initialization segment. */
+static void read_head(struct intake_put *p, const void *bytes, size_t len)
+{
+    if (p->size >= sizeof p->head || len == 0) {
+        return;
+    }
+    memcpy(p->head + p->size, bytes,
+           smaller_u64(len, sizeof p->head - p->size));
+    p->needs_init =
+        p->size + len >= sizeof p->head && init_segment_is_needed_by(p->head);
+    if (p->needs_init) {
+        const struct spool_object clip = intake_put_object(p);
+
+        keeping_repeat_inits(p->in, &clip, p->duration.ms);
+    }
+}
+
 /* More of the text as it will be stored. */
 static int keep(struct intake_put *p, const void *bytes, size_t len,
                 struct err *err)
 {
     int code = 0;
 
+    read_head(p, bytes, len);
     p->size += len;
     if (p->size > INTAKE_OBJECT_MAX) {
         return err_set(err, ERR_LIMIT, "an object may have at most 5 GiB");
@@ -679,7 +701,8 @@ static int finish_kept(struct intake_put *p, struct err *err)
                               .sealed = &p->sealed,
                               .text = &p->text,
                               .duration = p->duration,
-                              .md5 = p->digest};
+                              .md5 = p->digest,
+                              .needs_init = p->needs_init};
     int code = p->large ? seal_rest(p, err) : seal_whole(p, err);
 
     if (code == 0) {
@@ -708,10 +731,15 @@ static int finish_object(struct intake_put *p, intake_done done, void *arg,
     } else {
         code = p->in->age ? finish_small_age(p, err) : finish_small(p, err);
     }
-    if (code == 0) {
-        intake_wait(p->in, p->key, p->key_len, done, arg);
+    if (code != 0) {
+        return code;
     }
-    return code;
+    if (!p->large && !p->needs_init) {
+        keeping_note_init(&p->in->keeping, p->key, p->key_len, &p->text,
+                          is_kept(p));
+    }
+    intake_wait(p->in, p->key, p->key_len, done, arg);
+    return 0;
 }
 
 /* The object is durable before its line is taken, so that the line's

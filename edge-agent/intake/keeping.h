@@ -63,6 +63,7 @@ struct keeping_put {
     const struct buf *sealed, *text; /* of a small one */
     struct intake_duration duration;
     const uint8_t *md5;
+    bool needs_init;
 };
 
 /* Makes it the intake's last object. Fails as ring_put does. */
@@ -88,6 +89,14 @@ void keeping_free(struct intake *in);
 
 /* Returns where the device's own prefix ends in @key, or 0 if it has none. */
 size_t keeping_name_at(const struct keeping *k, const char *key, size_t len);
+
+/* keeping_init.c: remembers the @text of @key if it is an initialization
+ * segment. */
+void keeping_note_init(const struct keeping *k, const char *key, size_t len,
+                       const struct buf *text, bool is_kept);
+/* Puts those again that the coming @clip needs, and would not have with it. */
+void keeping_repeat_inits(struct intake *in, const struct spool_object *clip,
+                          uint64_t duration_ms);
 
 /* keeping_recent.c */
 struct keeping_memory *keeping_memory(struct keeping *k);

@@ -82,6 +82,7 @@ struct keep_request {
     struct periods exact; /* of delivered objects whose periods are exact */
     uint64_t created_ms, fired_ms;
     unsigned logged_reasons; /* for which @reason had no room */
+    bool lacks_init;         /* for one of its clips, since a handover */
     bool flushed; /* the gathered readings, at the end of its period */
     bool stale;   /* something has changed since the last walk began */
     enum keep_walk_state walk_state;

@@ -103,6 +103,7 @@ static uint32_t render(const struct keep_request *r, struct buf *out)
         .until_ms = period.to_ms,
         .urgent = r->order.urgent,
         .finished = keep_is_finished(r),
+        .lacks_init = r->lacks_init,
         .delivered = r->delivered,
         .delivered_objects = r->delivered_objects,
         .delivered_bytes = r->delivered_bytes,

@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "edge-agent/keep/keep_eraser.h"
 #include "edge-agent/keep/keep_internal.h"
+#include "edge-agent/sync/sync_reference.h"
 
 /* Repeated walks get a twentieth of the loop's time. */
 #define REST_FACTOR 20
@@ -264,6 +265,9 @@ static void ask_for_inits(struct keep_request *r, const struct ring_entry *e)
         r->partial.incomplete |= !meet_demand(r->keep, &init, d);
         r->partial.awaits_init |= init.state != RING_DELIVERED;
     }
+    /* Otherwise the bucket may have one from before the keep rule. */
+    r->lacks_init |= !r->order.cancelled && e->needs_init && init.id == 0 &&
+                     sync_reference_is_after_handover(r->keep->sync, e->id);
 }
 
 void keep_survey_arrived(void *keep, const struct ring_entry *e)

@@ -81,6 +81,7 @@ static void read_handover(const struct json_node *n,
     out->time_ms = json_u64_or(n, "time_ms", 0);
     out->spool_end = json_u64_or(n, "spool_end", 0);
     out->ring_end = json_u64_or(n, "ring_end", 0);
+    out->first_ring_end = json_u64_or(n, "first_ring_end", 0);
     out->origin = copy_text(n, "origin");
     JSON_EACH (place, n, "places") {
         config_list_add(&out->places, mem_strdup(place->text));
@@ -286,6 +287,7 @@ static void put_handover(const struct device_handover *h, struct json_writer *w)
     json_write_u64(w, "time_ms", h->time_ms);
     json_write_u64(w, "spool_end", h->spool_end);
     json_write_u64(w, "ring_end", h->ring_end);
+    json_write_u64(w, "first_ring_end", h->first_ring_end);
     json_write_text(w, "origin", h->origin);
     json_write_array(w, "places");
     for (size_t i = 0; i < h->places.count; i++) {

@@ -68,6 +68,7 @@ struct device_handover {
     uint64_t serial;
     uint64_t time_ms;             /* by the device's clock */
     uint64_t spool_end, ring_end; /* The objects with lower ids came before. */
+    uint64_t first_ring_end;      /* that of the enrolment's first handover */
     char *origin; /* the "BUCKET/PREFIX" of objects from before the enrolment */
     struct config_list
         places; /* each "BUCKET/PREFIX" that the device has had */

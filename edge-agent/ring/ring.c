@@ -159,6 +159,7 @@ static struct ring_entry entry_of(const struct ring_chunk *c, unsigned slot)
         .urgent = (c->table->states[slot] & SLOT_URGENT) != 0,
         .is_exact = s->is_exact,
         .is_init = s->is_init,
+        .needs_init = s->needs_init,
         .is_declared = s->recorded_begin_ms != s->begin_ms ||
                        s->recorded_end_ms != s->end_ms,
         .declared_begin_ms = s->recorded_begin_ms,

@@ -61,7 +61,8 @@ struct ring_entry {
     int64_t declared_begin_ms, declared_end_ms;
     uint8_t rule; /* below RING_RULES_MAX */
     uint8_t class_id;
-    bool is_init; /* an initialization segment */
+    bool is_init;    /* an initialization segment */
+    bool needs_init; /* it plays only with one */
 };
 
 /* Returns the time that the object has recorded. It answers requests, while the

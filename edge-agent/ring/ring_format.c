@@ -265,6 +265,7 @@ void ring_record_write(const struct ring_record *r, struct buf *out)
     put_u8(out, o->entry.rule);
     put_u8(out, o->entry.class_id);
     put_u8(out, (uint8_t)(r->flags | (o->entry.is_init ? RING_FLAG_INIT : 0) |
+                          (o->entry.needs_init ? RING_FLAG_NEEDS_INIT : 0) |
                           (o->begin_inferred ? RING_FLAG_INFERRED : 0) |
                           (o->entry.is_exact && !o->entry.is_declared
                                ? RING_FLAG_EXACT
@@ -323,6 +324,7 @@ size_t ring_record_read(const uint8_t *p, size_t len, struct ring_record *out)
     o->begin_inferred = (r.flags & RING_FLAG_INFERRED) != 0;
     o->entry.is_exact = (r.flags & RING_FLAG_EXACT) != 0;
     o->entry.is_init = (r.flags & RING_FLAG_INIT) != 0;
+    o->entry.needs_init = (r.flags & RING_FLAG_NEEDS_INIT) != 0;
     r.flags &= RING_FLAG_FILE | RING_FLAG_PIECE;
     r.durable_count = get_u16(&in);
     o->name_at = get_u16(&in);

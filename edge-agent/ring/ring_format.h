@@ -71,6 +71,7 @@ enum {
 #define RING_FLAG_INFERRED 4U /* stands for the object's begin_inferred */
 #define RING_FLAG_EXACT 8U    /* the record's own times are exact */
 #define RING_FLAG_INIT 16U /* an initialization segment, alone in its chunk */
+#define RING_FLAG_NEEDS_INIT 32U /* releases before 0.9.0 ignore it */
 
 struct ring_span {
     int64_t begin_ms, end_ms;

@@ -76,7 +76,9 @@ void ring_init_add(struct ring *r, const struct ring_object *o)
     const struct ring_init fresh = {
         .id = o->entry.id,
         .until = UNREPLACED,
-        .stream = init_segment_stream(o->key, o->key_len),
+        /* A stream goes on when the device gets another place. */
+        .stream =
+            init_segment_stream(o->key + o->name_at, o->key_len - o->name_at),
         .folder = crc32c(0, o->key, folder_len),
         .folder_len = (uint16_t)folder_len,
         .rule = o->entry.rule};

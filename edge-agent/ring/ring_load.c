@@ -133,6 +133,7 @@ void ring_table_note(struct ring_table *t, const struct ring_record *record,
                            .flags = record->flags,
                            .is_exact = e->is_exact,
                            .is_init = e->is_init,
+                           .needs_init = e->needs_init,
                            .found = true};
 }
 

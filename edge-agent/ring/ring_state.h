@@ -21,7 +21,7 @@ struct ring_slot {
     uint64_t stored_size, plain_size, group;
     uint32_t at, len; /* of its record in the index, unless it has a file */
     uint8_t class_id, flags;
-    bool is_exact, is_init;
+    bool is_exact, is_init, needs_init;
     bool found; /* otherwise it has no record, and the rest is zero */
 };
 

@@ -240,8 +240,10 @@ static void note_handover(const struct sync_handover *h,
     char *place = mem_printf("%s/%s", old->bucket,
                              old->prefix != nullptr ? old->prefix : "");
 
+    out->ring_end = ring_end(intake_ring(s->intake));
     if (out->origin == nullptr) {
         out->origin = mem_strdup(s->place);
+        out->first_ring_end = out->ring_end;
     }
     if (places->count == DEVICE_ID_PLACES_MAX) {
         free(places->items[--places->count]);
@@ -253,7 +255,6 @@ static void note_handover(const struct sync_handover *h,
     }
     out->serial = json_u64_or(json_tree_root(h->order), "serial", 0);
     out->spool_end = spool_coming_id(s->spool);
-    out->ring_end = ring_end(intake_ring(s->intake));
     out->time_ms = clock_real_ms();
 }
 

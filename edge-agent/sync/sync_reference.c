@@ -14,6 +14,13 @@ bool sync_reference_seals_names(const struct sync *s)
     return s->sealed_names;
 }
 
+bool sync_reference_is_after_handover(const struct sync *s, uint64_t id)
+{
+    const struct device_handover *h = &s->id.handover;
+
+    return h->serial != 0 && id >= h->first_ring_end;
+}
+
 int sync_reference_name(const struct sync *s, const struct spool_object *o,
                         struct buf *out, struct err *err)
 {

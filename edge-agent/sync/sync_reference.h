@@ -24,6 +24,9 @@ const char *sync_reference_waiting(const struct sync *s,
 /* Some were dropped undelivered. This aborts what was uploaded of them. */
 void sync_reference_withdrawn(struct sync *s);
 bool sync_reference_seals_names(const struct sync *s);
+/* Returns true if the ring's object @id was recorded after a handover. */
+[[nodiscard]] bool sync_reference_is_after_handover(const struct sync *s,
+                                                    uint64_t id);
 /* Appends the "BUCKET/KEY" under which the cluster would get @o. */
 int sync_reference_name(const struct sync *s, const struct spool_object *o,
                         struct buf *out, struct err *err);

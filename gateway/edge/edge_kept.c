@@ -99,7 +99,8 @@ static void add_progress(struct draft *d, const struct keep_progress *p)
         .uncertain_objects =
             (uint32_t)smaller_u64(p->uncertain_objects, UINT32_MAX),
         .finished = p->finished,
-        .incomplete = p->missing.count > 0 || p->gaps_under[0] != '\0',
+        .incomplete =
+            p->missing.count > 0 || p->gaps_under[0] != '\0' || p->lacks_init,
         .json = hold(d, (char *)json.data)};
     if (p->trigger) {
         d->triggers[d->trigger_count++] = (struct command_fetch_trigger){

@@ -22,7 +22,7 @@ from rig.edge.edge_agent import EDGE, Agent, enroll
 from rig.edge.edge_device import Item, edge
 from rig.edge.edge_parcels import Post, signed
 from rig.edge.edge_updates import Owner, kill, status_of, wait
-from rig.edge.fetching import fetch
+from rig.edge.fetching import fetch, now_ms
 from rig.edge.handovers import offer, order_for
 from rig.server import GODWIT
 
@@ -291,6 +291,41 @@ def test_the_place_decides_when_the_cluster_decrypts(store, customer, signer):
     d.flush()
     assert former.keys() == ["first/meter/before"]
     assert store.s3.get_object(Bucket="second", Key="second/meter/after")["Body"].read() == b"new"
+
+
+def fetch_the_past(d):
+    """Records a minute in one fragment, and waits for a part of that as the command does."""
+    began = now_ms()
+    d.give(f"cam/{began}.m4s", FRAGMENT.encode(), x_godwit_duration="1m")
+    return cli(d.store, "edge", "fetch", "--wait", "--id", fetch(d, since_ms=began - 20000, until_ms=began - 10000).id)
+
+
+@pytest.mark.parametrize("name, policy", [("keeper", KEEP), ("sender", None)])
+def test_the_new_owner_gets_an_initialization_segment(customer, signer, name, policy):
+    former, new = customer(name, policy), customer(f"after-{name}", KEEP)
+    d = Machine(former, name[:3], "--update-key", signer.public)
+    d.give("cam/init.mp4", INIT.encode(), x_amz_meta_driver="ann")
+    d.give("cam/unused/init.mp4", INIT.encode())
+    new.takes(d, signer)
+    d.reaches("done")
+    code, said = fetch_the_past(d)
+    assert code == 0, said
+    found = new.has(d)
+    assert (found.pop("cam/init.mp4", None), list(found.values())) == (INIT, [FRAGMENT])
+    assert "driver" not in d.store.s3.head_object(Bucket=new.name, Key=f"{new.name}/{d.name}/cam/init.mp4")["Metadata"]
+
+
+def test_a_fetch_fails_if_the_agent_has_no_initialization_segment(customer, signer):
+    former, new = customer("depot", KEEP), customer("port", KEEP)
+    d = Machine(former, "crane", "--update-key", signer.public)
+    d.give("cam/init.mp4", INIT.encode())
+    kill(d)
+    new.takes(d, signer)
+    d.start()
+    d.reaches("done")
+    code, said = fetch_the_past(d)
+    assert code != 0 and "no initialization segment" in said.splitlines()[-1], said
+    assert list(new.has(d).values()) == [FRAGMENT]
 
 
 def test_no_order_leaves_the_old_keys_in_use(store, customer, signer):

@@ -60,9 +60,18 @@ static void names_tell_streams_apart_but_not_runs(void **state)
     assert_int_not_equal(stream("front/init.mp4"), stream("rear/init.mp4"));
 }
 
+static void only_a_fragment_needs_one(void **)
+{
+    assert_true(init_segment_is_needed_by((const uint8_t *)"\0\0\0\30styp"));
+    assert_true(init_segment_is_needed_by((const uint8_t *)"\0\0\2\30moof"));
+    assert_false(init_segment_is_needed_by((const uint8_t *)"\0\0\0\30ftyp"));
+    assert_false(init_segment_is_needed_by((const uint8_t *)"the moof"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_fragment_needs_one),
         cmocka_unit_test(frames_or_stray_bytes_make_it_a_recording),
         cmocka_unit_test(no_changed_byte_leads_beyond_the_file),
         cmocka_unit_test(names_tell_streams_apart_but_not_runs),
