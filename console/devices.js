@@ -195,7 +195,7 @@ async function summary(d, now, signal) {
         ["Last seen", ago(d.seen_ms, now)], ["Enrolled", time(d.enrolled_ms)],
         d.seen_ms > 0 && ["Next report due by", time(d.seen_ms + d.overdue_after_ms)],
         d.settings.group && ["Group", groupLink(d)],
-        d.handover_state === "done" && ["Changed hands", time(r.handover_ms)],
+        d.handover_state === "done" && r.handover_ms > 0 && ["Changed hands", time(r.handover_ms)],
         r.data_month >= 0 && ["Traffic this month", size(r.data_month)],
         ["Clock", skew(r.skew_ms)],
         d.report && ["Flash written", size(r.flash_bytes ?? 0)],

@@ -3461,7 +3461,7 @@ components:
         bucket: {type: string}
         prefix: {type: string}
         recipients: {type: array, items: {type: string}}
-        handover: {type: object, required: [number, serial, order, signature, former], description: "The latest order, and the places to which the device may still deliver older data"}
+        handover: {type: object, required: [number, serial, order, signature, former], description: "The latest order, and the places to which the device may still deliver older data. If there are any, it is shown only to callers with the right for all devices"}
         former_keys: {type: string, description: "With the seal cluster: the ids of its former end-to-end keys, separated by commas"}
         group: {type: string}
         policy: {type: object, required: [version, document, signature], properties: {keeps: {type: boolean, description: "It has keep rules"}}}
@@ -3488,7 +3488,7 @@ components:
         backlog_objects: {$ref: "#/components/schemas/Count"}
         backlog_bytes: {$ref: "#/components/schemas/Count"}
         oldest_ms: {$ref: "#/components/schemas/Ms"}
-        handover_ms: {type: integer, description: "When it last changed hands, by its own clock"}
+        handover_ms: {type: integer, description: "When it last got another place by a handover, or 0"}
         handover_reason: {type: string, description: "Why it has refused the order of a handover, or what that waits for"}
         shed: {$ref: "#/components/schemas/Count"}
         rejected: {$ref: "#/components/schemas/Count"}

@@ -119,3 +119,36 @@ bool handover_is_over(const struct json_node *settings, uint64_t number,
            json_u64_or(report, "former_backlog", 1) == 0 &&
            json_u64_or(report, "former_recordings", 1) == 0;
 }
+
+uint64_t handover_owned_since(const struct json_node *settings, uint64_t number,
+                              const struct json_node *report)
+{
+    return handover_is_unconfirmed(handover_state_of(settings, number, report))
+               ? PERIODS_TIME_MAX
+               : json_u64_or(report, "handover_ms", 0);
+}
+
+struct period handover_reach(const struct json_node *settings, uint64_t number,
+                             const struct json_node *report, uint64_t asked_ms,
+                             bool of_group)
+{
+    const struct json_node *handover = handover_of(settings, number);
+    const uint64_t owned_ms = handover_owned_since(settings, number, report);
+    const uint64_t ordered_ms = json_u64_or(report, HANDOVER_SERIAL, 0);
+
+    /* The places are in the order of their ends. */
+    JSON_EACH (place, handover, "former") {
+        const struct period its = {json_u64_or(place, "since_ms", 0),
+                                   json_u64_or(place, "until_ms", 0), 0};
+
+        if (asked_ms < its.to_ms) {
+            return asked_ms >= its.from_ms ? its : (struct period){};
+        }
+    }
+    /* The device holds nothing from before, and an order's serial is its time.
+     */
+    if (handover == nullptr && asked_ms < ordered_ms && asked_ms < owned_ms) {
+        return (struct period){.to_ms = ordered_ms};
+    }
+    return (struct period){of_group ? owned_ms : 0, PERIODS_TIME_MAX, 0};
+}

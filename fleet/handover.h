@@ -13,7 +13,8 @@
  * The store gives the device its new settings at once, with the member
  *
  *     "handover":{"number":N,"serial":N,"order":TEXT,"signature":HEX,
- *                 "former":[{"bucket":...,"prefix":...,"keeps":...}]}
+ *                 "former":[{"bucket":...,"prefix":...,"keeps":...,
+ *                            "since_ms":...,"until_ms":...}]}
  *
  * It counts only while the device has that number. The erasures of the former
  * places reach the device, and it can add objects there, but neither replace
@@ -27,6 +28,8 @@
 #define GODWIT_FLEET_HANDOVER_H
 
 #include <stdint.h>
+
+#include "fleet/periods.h"
 
 struct err;
 struct json_node;
@@ -82,6 +85,20 @@ enum handover_state : uint8_t {
 [[nodiscard]] bool handover_is_over(const struct json_node *settings,
                                     uint64_t number,
                                     const struct json_node *report);
+
+/* Returns the time from which the device's data is its present owner's. That is
+ * 0 if it has had no other, and PERIODS_TIME_MAX until it has confirmed. */
+[[nodiscard]] uint64_t handover_owned_since(const struct json_node *settings,
+                                            uint64_t number,
+                                            const struct json_node *report);
+/* Returns the time that a request for recordings from @asked_ms may cover,
+ * which can be empty. That is the time of the owner who then had the device.
+ * But one that names the device after the last order is not limited here,
+ * because its start was validated against the caller's rights. */
+[[nodiscard]] struct period handover_reach(const struct json_node *settings,
+                                           uint64_t number,
+                                           const struct json_node *report,
+                                           uint64_t asked_ms, bool of_group);
 
 [[nodiscard]] static inline bool handover_is_unconfirmed(enum handover_state s)
 {

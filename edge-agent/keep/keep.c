@@ -410,12 +410,20 @@ static bool take_order(struct keep *k, const struct keep_order *order,
         if (r->order.id != order->id) {
             continue;
         }
-        if (!order->cancelled || r->order.cancelled || r->trigger ||
-            keep_is_finished(r)) {
+        /* The order of a handover ends the former owner's periods. */
+        const bool is_shorter = order->until_ms < r->order.until_ms;
+
+        if (!(order->cancelled || is_shorter) || r->order.cancelled ||
+            r->trigger || keep_is_finished(r)) {
             return false;
         }
-        r->order.cancelled = true;
-        r->order.again = false;
+        if (is_shorter) {
+            r->order.since_ms = order->since_ms;
+            r->order.until_ms = order->until_ms;
+            r->order.uncertain = order->uncertain;
+        }
+        r->order.cancelled = order->cancelled;
+        r->order.again &= !order->cancelled;
         restart_walk(r);
         return true;
     }

@@ -66,7 +66,7 @@ struct held_keys {
 /* The last handover (fleet/handover.h). It is zeroed if there was none. */
 struct device_handover {
     uint64_t serial;
-    uint64_t time_ms;             /* by the device's clock */
+    uint64_t time_ms;             /* when its place last changed, or 0 */
     uint64_t spool_end, ring_end; /* The objects with lower ids came before. */
     uint64_t first_ring_end;      /* that of the enrolment's first handover */
     char *origin; /* the "BUCKET/PREFIX" of objects from before the enrolment */

@@ -231,19 +231,37 @@ static uint64_t ring_end(struct ring *ring)
     return end;
 }
 
+/* Requests for recordings are divided at this time, so it is dated as they are.
+ */
+static uint64_t date_now(struct ring *ring)
+{
+    struct timebase *times = ring_timebase(ring);
+    const struct stamp now = timebase_now(times);
+    const struct dated date = timebase_date(times, &now);
+
+    return date.certainty != TIME_UNKNOWN ? (uint64_t)date.end_ms
+                                          : clock_real_ms();
+}
+
 static void note_handover(const struct sync_handover *h,
                           struct device_handover *out)
 {
     const struct device_id_settings *old = &h->enrolled;
     struct sync *s = h->sync;
     struct config_list *places = &out->places;
-    char *place = mem_printf("%s/%s", old->bucket,
-                             old->prefix != nullptr ? old->prefix : "");
+    const struct json_node *order = json_tree_root(h->order);
+    const char *prefix = old->prefix != nullptr ? old->prefix : "";
+    char *place = mem_printf("%s/%s", old->bucket, prefix);
 
     out->ring_end = ring_end(intake_ring(s->intake));
     if (out->origin == nullptr) {
         out->origin = mem_strdup(s->place);
         out->first_ring_end = out->ring_end;
+    }
+    /* An order that is repeated or taken back leaves the owner their time. */
+    if (!json_is_text(order, "bucket", old->bucket) ||
+        !json_is_text(order, "prefix", prefix)) {
+        out->time_ms = date_now(intake_ring(s->intake));
     }
     if (places->count == DEVICE_ID_PLACES_MAX) {
         free(places->items[--places->count]);
@@ -253,9 +271,8 @@ static void note_handover(const struct sync_handover *h,
     } else {
         config_list_add(places, place);
     }
-    out->serial = json_u64_or(json_tree_root(h->order), "serial", 0);
+    out->serial = json_u64_or(order, "serial", 0);
     out->spool_end = spool_coming_id(s->spool);
-    out->time_ms = clock_real_ms();
 }
 
 /* The device's key opens what is cached of the former owner's objects. */

@@ -11,6 +11,7 @@
 #include "base/names.h"
 #include "base/number.h"
 #include "fleet/agent_needs.h"
+#include "fleet/habit.h"
 #include "fleet/key_id.h"
 #include "fleet/parcel.h"
 #include "gateway/edge/device_parcel.h"
@@ -19,6 +20,7 @@
 #include "gateway/s3/sealed/edge_open.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/meta_device.h"
+#include "meta/tables/devices/meta_kept.h"
 #include "store/store.h"
 
 #define FIRST_AGENT "0.9.0" /* that takes orders */
@@ -29,6 +31,7 @@ struct facts {
     const struct meta_device_group *group; /* may be NULL */
     const struct json_node *settings, *report, *defaults;
     struct json_tree *trees[3];
+    uint64_t ordered_ms; /* of a new order */
 };
 
 static struct facts facts_of(const struct meta_device *d,
@@ -320,6 +323,10 @@ static size_t put_former(const struct facts *f, const struct json_node *order,
         json_write_object(w, nullptr);
         json_write_text(w, "bucket", json_text_or(f->settings, "bucket", ""));
         json_write_text(w, "prefix", json_text_or(f->settings, "prefix", ""));
+        json_write_u64(
+            w, "since_ms",
+            handover_owned_since(f->settings, f->device->number, f->report));
+        json_write_u64(w, "until_ms", f->ordered_ms);
         json_write_bool(w, "keeps", json_is_true(f->settings, "policy.keeps"));
         json_write_end(w);
         count++;
@@ -386,13 +393,14 @@ static int make_row(const struct facts *f, const struct json_node *order,
 
 int device_handover_row(struct store *store, const struct meta_device *d,
                         const struct meta_device_group *g, const char *order,
-                        const char *signature, struct device_row *out,
-                        struct err *err)
+                        const char *signature, uint64_t time_ms,
+                        struct device_row *out, struct err *err)
 {
     [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, g);
     struct json_tree *tree = nullptr;
     int rc = validate_device(&f, err);
 
+    f.ordered_ms = time_ms;
     if (rc != 0) {
         return rc;
     }
@@ -479,6 +487,106 @@ int device_handover_settle(struct request *r, struct meta_device *d,
     d->policy_len = row.iam.len;
     d->settings_len = row.settings.len;
     return 0;
+}
+
+/* ---- what the owners learn of each other ---- */
+
+uint64_t device_handover_owned_since(const struct meta_device *d)
+{
+    [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, nullptr);
+
+    return handover_owned_since(f.settings, d->number, f.report);
+}
+
+bool device_handover_keeps_former(const struct meta_device *d)
+{
+    [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, nullptr);
+
+    return json_u64_or(f.report, "former_recordings", 0) != 0;
+}
+
+bool device_handover_narrow(const struct meta_device *d, struct meta_order *o)
+{
+    [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, nullptr);
+    const struct period reach = handover_reach(f.settings, d->number, f.report,
+                                               o->created_ms, o->of_group);
+    const uint64_t since_ms = larger_u64(o->since_ms, reach.from_ms);
+    const uint64_t until_ms = smaller_u64(o->until_ms, reach.to_ms);
+    const bool is_narrower = since_ms != o->since_ms || until_ms != o->until_ms;
+    const bool is_empty = since_ms >= until_ms;
+
+    /* A recording without a date may be anybody's. */
+    if (is_empty || (o->of_group && reach.from_ms != 0 &&
+                     device_handover_keeps_former(d))) {
+        o->uncertain = false;
+    }
+    /* An order cannot have an empty period, but nothing is from 1970. */
+    o->since_ms = is_empty ? 0 : since_ms;
+    o->until_ms = is_empty ? 1 : until_ms;
+    return is_narrower;
+}
+
+/* The reason of a failure can have the name of a bucket or an object. */
+static bool names_former(const struct facts *f, const struct json_node *member)
+{
+    JSON_EACH (place, f->settings, HANDOVER_FORMER) {
+        for (const char *const *part = STRINGS("bucket", "prefix");
+             *part != nullptr; part++) {
+            const char *text = json_text_or(place, *part, "");
+
+            if (member->kind == JSON_STRING && *text != '\0' &&
+                !json_is_text(f->settings, *part, text) &&
+                strstr(member->text, text) != nullptr) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Until the device has confirmed, it reports on its former owner's data. */
+static void put_own_report(const struct facts *f, struct buf *out)
+{
+    [[gnu::cleanup(buf_free)]] struct buf stripped = {};
+    const bool is_formers = handover_is_unconfirmed(
+        handover_state_of(f->settings, f->device->number, f->report));
+
+    habit_strip(f->device->report, &stripped);
+    struct json_tree *tree = json_tree_of((const char *)stripped.data);
+    const struct json_node *report = json_tree_root(tree);
+    struct json_writer w = json_write_start(out);
+
+    for (const struct json_node *m = report != nullptr ? report->first
+                                                       : nullptr;
+         m != nullptr; m = m->next) {
+        const bool is_own =
+            !is_formers || names_have(STRINGS("version", "handover_refused",
+                                              "handover_reason"),
+                                      m->name);
+
+        if (is_own && !names_former(f, m)) {
+            device_copy_member(&w, m);
+        }
+    }
+    json_write_finish(&w);
+    json_tree_free(tree);
+}
+
+bool device_handover_conceal(const struct meta_device *d,
+                             struct device_row *row, struct buf *report)
+{
+    [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, nullptr);
+
+    if (json_first(f.settings, HANDOVER_FORMER) == nullptr) {
+        return false;
+    }
+    rewrite(d->policy, f.settings, nullptr, row);
+    if (f.report != nullptr) {
+        put_own_report(&f, report);
+    } else {
+        buf_str(report, "null");
+    }
+    return true;
 }
 
 /* ---- older agents ---- */

@@ -14,6 +14,7 @@ struct err;
 struct json_node;
 struct meta_device;
 struct meta_device_group;
+struct meta_order;
 struct request;
 struct store;
 
@@ -29,7 +30,8 @@ struct store;
                                       const struct meta_device *d,
                                       const struct meta_device_group *g,
                                       const char *order, const char *signature,
-                                      struct device_row *out, struct err *err);
+                                      uint64_t time_ms, struct device_row *out,
+                                      struct err *err);
 /* Returns ERR_PRECONDITION if @d would give its data to its former owner as a
  * member of @g, unless it changes hands. */
 [[nodiscard]] int device_handover_validate_move(
@@ -49,6 +51,19 @@ void device_handover_inherit(const struct meta_device *old,
  * orders gets no policy while the data is still its former owner's. */
 void device_handover_put_settings(const struct meta_device *d,
                                   const char *user_agent, struct buf *out);
+
+/* As handover_owned_since. */
+[[nodiscard]] uint64_t device_handover_owned_since(const struct meta_device *d);
+/* Returns true if @d reports that it has recordings of a former owner. */
+[[nodiscard]] bool device_handover_keeps_former(const struct meta_device *d);
+/* Limits @o to what it may cover of @d (handover_reach). Returns true if that
+ * changes its period. */
+bool device_handover_narrow(const struct meta_device *d, struct meta_order *o);
+/* Returns false if @d has no former places. Otherwise it fills the zeroed @row
+ * and @report with what its present owner may see of it. */
+[[nodiscard]] bool device_handover_conceal(const struct meta_device *d,
+                                           struct device_row *row,
+                                           struct buf *report);
 
 /* Returns true if @fn does so for a former place of @d. */
 [[nodiscard]] bool device_handover_any_former(const struct meta_device *d,

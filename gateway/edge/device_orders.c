@@ -14,6 +14,7 @@
 #include "crypto/tls/pki.h"
 #include "fleet/keep_orders.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/recordings/device_erasures.h"
@@ -44,6 +45,7 @@ static int write_requests(struct store *store, const struct meta_device *d,
     for (size_t i = 0; i < orders.count; i++) {
         struct keep_order *o = &orders.requests[i];
 
+        (void)device_handover_narrow(d, &rows[i]);
         *o = (struct keep_order){.id = rows[i].id,
                                  .since_ms = rows[i].since_ms,
                                  .until_ms = rows[i].until_ms,

@@ -12,7 +12,9 @@
 #include "base/text.h"
 #include "fleet/keep_state.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_handover.h"
 #include "gateway/http/request.h"
+#include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_kept.h"
 #include "store/identity/access.h"
 #include "store/store.h"
@@ -30,6 +32,9 @@ struct draft {
     struct command_fetch_progress progress[KEEP_STATE_REQUESTS_MAX];
     char *texts[3 * KEEP_STATE_REQUESTS_MAX + 1];
     size_t trigger_count, progress_count, text_count;
+    struct meta_device device;
+    struct meta_order *orders; /* as they were asked */
+    size_t order_count;
 };
 
 /* Takes @text. */
@@ -113,6 +118,44 @@ static void add_progress(struct draft *d, const struct keep_progress *p)
     }
 }
 
+/* The device is not asked for another owner's time, so that is missing. */
+static void add_unasked(const struct draft *d, struct keep_progress *p)
+{
+    for (size_t i = 0; i < d->order_count; i++) {
+        const struct meta_order *asked = &d->orders[i];
+        struct meta_order sent = *asked;
+
+        if (asked->id != p->id || !device_handover_narrow(&d->device, &sent)) {
+            continue;
+        }
+        const struct periods exact = {};
+        const struct periods estimated = p->estimated;
+
+        /* An earlier order may have been wider. */
+        p->since_ms = sent.since_ms;
+        p->until_ms = sent.until_ms;
+        keep_progress_partition(p, &exact);
+        p->since_ms = asked->since_ms;
+        p->until_ms = asked->until_ms;
+        keep_progress_partition(p, &exact);
+        p->estimated = estimated;
+        periods_remove(&p->estimated, sent.until_ms, UINT64_MAX,
+                       PERIODS_INWARD);
+    }
+}
+
+static int read_orders(struct request *r, struct draft *d, struct err *err)
+{
+    struct meta *m = r->store->meta;
+    int rc = meta_device_local(m, r->user->device, &d->device, err);
+
+    if (rc != 0) {
+        return rc == ERR_NOT_FOUND ? ERR_DENIED : rc;
+    }
+    return meta_orders_local(m, d->device.name, KEEP_ORDERS_MAX, &d->orders,
+                             &d->order_count, err);
+}
+
 static int take_requests(struct draft *d, const struct json_node *list,
                          struct err *err)
 {
@@ -129,6 +172,7 @@ static int take_requests(struct draft *d, const struct json_node *list,
             return err_wrap(err, ERR_BAD_INPUT, "requests[%zu]",
                             d->progress_count);
         }
+        add_unasked(d, &p);
         add_progress(d, &p);
     }
     return 0;
@@ -142,6 +186,10 @@ static int store_state(struct request *r, const struct json_node *state,
 
     if (state->kind != JSON_OBJECT) {
         return err_set(err, ERR_BAD_INPUT, "body: must be a JSON object");
+    }
+    rc = json_first(state, "requests") != nullptr ? read_orders(r, d, err) : 0;
+    if (rc != 0) {
+        return rc;
     }
     if (take_holdings(d, state, err) != 0 ||
         take_mark(d, json_at(state, "erasures_mark"), err) != 0 ||
@@ -189,6 +237,8 @@ void edge_kept(struct request *r)
     for (size_t i = 0; i < d->text_count; i++) {
         free(d->texts[i]);
     }
+    meta_device_free(&d->device);
+    free(d->orders);
     free(d);
     json_tree_free(tree);
 }

@@ -57,7 +57,8 @@ static int hand_over(struct request *r, const struct meta_device_group *g,
         return rc;
     }
     rc = device_handover_row(r->store, &d, g, admin_member_text(r, "order", ""),
-                             admin_member_text(r, "signature", ""), &row, err);
+                             admin_member_text(r, "signature", ""), r->time_ms,
+                             &row, err);
     if (rc != 0) {
         return rc;
     }

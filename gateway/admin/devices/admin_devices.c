@@ -415,7 +415,7 @@ static const char *policy_state(const struct meta_device *d)
 }
 
 static void device_json(struct request *r, const struct meta_device *d,
-                        const struct meta_claims *claims)
+                        bool sees_all, const struct meta_claims *claims)
 {
     static const char *const handover_states[] = {
         [HANDOVER_NONE] = "none",
@@ -424,7 +424,14 @@ static void device_json(struct request *r, const struct meta_device *d,
         [HANDOVER_DONE] = "done"};
     char key[2 * META_FINGERPRINT + 1];
     struct json_writer *w = r->json;
+    [[gnu::cleanup(device_row_free)]] struct device_row own = {};
+    [[gnu::cleanup(buf_free)]] struct buf report = {};
+    const bool conceals =
+        !sees_all && device_handover_conceal(d, &own, &report);
 
+    if (!conceals) {
+        habit_strip(d->report != NULL ? d->report : "null", &report);
+    }
     json_write_object(w, NULL);
     json_write_text(w, "name", d->name);
     json_write_text(
@@ -441,13 +448,13 @@ static void device_json(struct request *r, const struct meta_device *d,
     json_write_u64(w, "floor",
                    meta_device_floor(r->store->meta, d->number, d->floor));
     admin_device_claims_json(r, meta_claims_of(claims, d->name));
-    json_write_text(w, "policy", d->policy);
+    json_write_text(w, "policy", conceals ? (char *)own.iam.data : d->policy);
     json_write_text(w, "policy_state", policy_state(d));
     json_write_text(w, "handover_state",
                     handover_states[device_handover_state(d)]);
-    json_write_raw(w, "settings", "%s", d->settings);
-    habit_strip(d->report != NULL ? d->report : "null",
-                json_write_value(w, "report"));
+    json_write_raw(w, "settings", "%s",
+                   conceals ? (char *)own.settings.data : d->settings);
+    buf_append(json_write_value(w, "report"), report.data, report.len);
     json_write_end(w);
 }
 
@@ -465,7 +472,7 @@ static int put_devices(struct request *r, const char *from, const char *group,
     while (max > 0 && (d = device_walk_next(&walk)) != NULL) {
         if ((group == NULL || device_setting_is(d, "group", group)) &&
             (sees_all || admin_device_is_covered(r, d))) {
-            device_json(r, d, claims);
+            device_json(r, d, sees_all, claims);
             max--;
         }
     }
@@ -523,7 +530,7 @@ int admin_devices(struct request *r, struct err *err)
     json_write_array(r->json, "devices");
     if (rc == 0 && name != NULL) {
         if (in == NULL || device_setting_is(&one, "group", in)) {
-            device_json(r, &one, &claims);
+            device_json(r, &one, device_rights_cover_all(r, nullptr), &claims);
         }
     } else if (rc == 0) {
         rc =

@@ -132,7 +132,7 @@ static void write_fetch(struct json_writer *w, const struct meta_fetch *f,
     char id[KEEP_ID_TEXT];
 
     json_write_text(w, "id", keep_id_format(f->order.id, id));
-    json_write_text(w, f->of_group ? "group" : "device", f->target);
+    json_write_text(w, f->order.of_group ? "group" : "device", f->target);
     json_write_u64(w, "since_ms", f->order.since_ms);
     json_write_u64(w, "until_ms", f->order.until_ms);
     json_write_text(w, "prefix", f->order.prefix);
@@ -142,7 +142,7 @@ static void write_fetch(struct json_writer *w, const struct meta_fetch *f,
     json_write_bool(w, "trigger", f->triggered);
     json_write_text(w, "reason", f->reason);
     json_write_text(w, "by", f->user);
-    json_write_u64(w, "created_ms", f->created_ms);
+    json_write_u64(w, "created_ms", f->order.created_ms);
     json_write_text(w, "state", overall_state(f));
     write_totals(w, f);
     json_write_array(w, "devices");
@@ -185,8 +185,16 @@ static uint64_t owned_since(const struct meta_device *d)
     return larger_u64(handed_ms, larger_u64(d->created_ms, d->enrolled_ms));
 }
 
+/* Returns the time from which the recordings of @d concern the caller. */
+static uint64_t visible_since(struct request *r, const struct meta_device *d)
+{
+    return device_rights_cover_all(r, nullptr) ? 0
+                                               : device_handover_owned_since(d);
+}
+
 /* Returns ERR_NOT_FOUND unless @f is the caller's own, or concerns what the
- * request's right covers. A device's past is not its next owner's. */
+ * request's right covers. A device's past is not its next owner's, and neither
+ * is a request or a trigger that reaches into it. */
 static int validate_reach(struct request *r, const struct meta_fetch *f,
                           struct err *err)
 {
@@ -196,7 +204,7 @@ static int validate_reach(struct request *r, const struct meta_fetch *f,
         device_rights_cover_all(r, nullptr)) {
         return 0;
     }
-    if (f->of_group) {
+    if (f->order.of_group) {
         return device_rights_cover(r, nullptr, f->target) ? 0 : ERR_NOT_FOUND;
     }
     int rc = meta_device_get(r->store->meta, f->target, &d, err);
@@ -204,7 +212,9 @@ static int validate_reach(struct request *r, const struct meta_fetch *f,
     if (rc != 0) {
         return rc;
     }
-    return admin_device_is_covered(r, &d) && f->created_ms >= owned_since(&d)
+    return admin_device_is_covered(r, &d) &&
+                   f->order.created_ms >= owned_since(&d) &&
+                   f->order.since_ms >= device_handover_owned_since(&d)
                ? 0
                : ERR_NOT_FOUND;
 }
@@ -344,6 +354,31 @@ int admin_fetches(struct request *r, struct err *err)
     return show_fetch(r, id, user_arn, admin_param_text(r, "after"), max, err);
 }
 
+/* Writes the @holdings without the periods before @since_ms, and without the
+ * rules that only a former owner has had. */
+static int write_own_holdings(struct json_writer *w, const char *holdings,
+                              uint64_t since_ms, struct err *err)
+{
+    struct json_tree *tree = json_tree_of(holdings);
+    struct keep_holdings h;
+    const int rc = keep_holdings_read(json_tree_root(tree), &h, err);
+    size_t count = 0;
+
+    json_tree_free(tree);
+    if (rc != 0) {
+        return err_wrap(err, ERR_CORRUPT, "holdings");
+    }
+    for (size_t i = 0; since_ms < PERIODS_TIME_MAX && i < h.count; i++) {
+        periods_remove(&h.rules[i].periods, 0, since_ms, PERIODS_INWARD);
+        if (!h.rules[i].ended || h.rules[i].periods.count > 0) {
+            h.rules[count++] = h.rules[i];
+        }
+    }
+    h.count = count;
+    keep_holdings_write(w, &h);
+    return 0;
+}
+
 int admin_kept(struct request *r, struct err *err)
 {
     struct meta_device d = {.policy = NULL};
@@ -353,12 +388,16 @@ int admin_kept(struct request *r, struct err *err)
     if (rc != 0) {
         return admin_device_error(r, rc, err);
     }
+    const uint64_t since_ms = visible_since(r, &d);
+
     rc = meta_kept_get(r->store->meta, d.number, &kept, err);
     json_write_text(r->json, "name", d.name);
     json_write_u64(r->json, "now_ms", r->time_ms);
     json_write_bool(r->json, "keeps", keep_is_wanted(d.settings));
     json_write_u64(r->json, "reported_ms", kept.reported_ms);
-    if (kept.holdings != NULL) {
+    if (kept.holdings != NULL && since_ms != 0) {
+        rc = write_own_holdings(r->json, kept.holdings, since_ms, err);
+    } else if (kept.holdings != NULL) {
         copy_members(r->json, kept.holdings);
     } else {
         keep_holdings_write(r->json, &(struct keep_holdings){.count = 0});
@@ -483,8 +522,33 @@ static void note_former_owner(struct request *r, const struct meta_device *d,
     json_tree_free(report);
 }
 
-static int check_device(struct request *r, const struct asked *a,
-                        struct err *err)
+/* Takes a former owner's time out of @a, unless the caller has all rights. */
+static int limit_to_owner(struct request *r, const struct meta_device *d,
+                          struct asked *a, struct err *err)
+{
+    const uint64_t since_ms = visible_since(r, d);
+
+    if (since_ms >= PERIODS_TIME_MAX) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "device: %s is changing hands; ask when it has confirmed", d->name);
+    }
+    if (a->until_ms <= since_ms) {
+        return err_set(err, ERR_PRECONDITION,
+                       "until_ms: the period ends before %s changed hands",
+                       d->name);
+    }
+    if (since_ms != 0 && a->uncertain && device_handover_keeps_former(d)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "uncertain: the recordings of %s without a date may be "
+                       "a former owner's",
+                       d->name);
+    }
+    a->since_ms = larger_u64(a->since_ms, since_ms);
+    return 0;
+}
+
+static int check_device(struct request *r, struct asked *a, struct err *err)
 {
     struct meta_device d = {.policy = NULL};
     int rc = admin_device_find(r, a->device, &d, err);
@@ -501,6 +565,9 @@ static int check_device(struct request *r, const struct asked *a,
                      "device: the agent of %s is too old to keep recordings",
                      d.name);
     } else {
+        rc = limit_to_owner(r, &d, a, err);
+    }
+    if (rc == 0) {
         rc = check_prefix(r->store->meta, &d, a->prefix, err);
         note_former_owner(r, &d, a->since_ms);
     }

@@ -69,12 +69,13 @@ int meta_orders_changed(struct meta *m, uint64_t *cursor, uint64_t **numbers,
     return 0;
 }
 
-#define ORDER_COLUMNS \
-    "id, since, until, prefix, urgent, uncertain, again, cancelled > 0"
+#define ORDER_COLUMNS                                                    \
+    "id, since, until, prefix, urgent, uncertain, again, cancelled > 0," \
+    " of_group, created"
 #define TO_ORDER(o)                                                     \
     TO((o)->id), TO((o)->since_ms), TO((o)->until_ms), TO((o)->prefix), \
         TO((o)->urgent), TO((o)->uncertain), TO((o)->again),            \
-        TO((o)->cancelled)
+        TO((o)->cancelled), TO((o)->of_group), TO((o)->created_ms)
 
 static void order_row(sqlite3_stmt *s, void *row)
 {
@@ -98,11 +99,11 @@ int meta_orders_local(struct meta *m, const char *device, size_t max,
 
 /* ---- fetches ---- */
 
-#define FETCHES(where)                                                       \
-    "SELECT " ORDER_COLUMNS                                                  \
-    ", seq, target, of_group, triggered, reason,"                            \
-    " user, created, waiting, delivering, done, cancelled, failed, skipped," \
-    " incomplete, objects, bytes, pending, pending_bytes, undated,"          \
+#define FETCHES(where)                                              \
+    "SELECT " ORDER_COLUMNS                                         \
+    ", seq, target, triggered, reason,"                             \
+    " user, waiting, delivering, done, cancelled, failed, skipped," \
+    " incomplete, objects, bytes, pending, pending_bytes, undated," \
     " user_arn FROM fetch WHERE ?1 IN ('', user_arn) AND " where
 #define PAGE "seq < ?2 ORDER BY seq DESC LIMIT ?3"
 #define MEMBERS                                                               \
@@ -113,13 +114,12 @@ static void fetch_row(sqlite3_stmt *s, void *row)
 {
     struct meta_fetch *f = row;
 
-    READ_ROW(s, TO_ORDER(&f->order), TO(f->seq), TO(f->target), TO(f->of_group),
-             TO(f->triggered), TO(f->reason), TO(f->user), TO(f->created_ms),
-             TO(f->waiting), TO(f->delivering), TO(f->done), TO(f->cancelled),
-             TO(f->failed), TO(f->skipped), TO(f->incomplete),
-             TO(f->delivered_objects), TO(f->delivered_bytes),
-             TO(f->pending_objects), TO(f->pending_bytes),
-             TO(f->uncertain_objects), TO(f->user_arn));
+    READ_ROW(s, TO_ORDER(&f->order), TO(f->seq), TO(f->target),
+             TO(f->triggered), TO(f->reason), TO(f->user), TO(f->waiting),
+             TO(f->delivering), TO(f->done), TO(f->cancelled), TO(f->failed),
+             TO(f->skipped), TO(f->incomplete), TO(f->delivered_objects),
+             TO(f->delivered_bytes), TO(f->pending_objects),
+             TO(f->pending_bytes), TO(f->uncertain_objects), TO(f->user_arn));
 }
 
 static void member_row(sqlite3_stmt *s, void *row)
@@ -173,7 +173,7 @@ static struct query open_members(struct meta_db *db,
                                  const struct meta_fetch_query *q,
                                  const struct meta_fetch *f, struct err *err)
 {
-    const char *only = f->of_group ? q->device : f->target;
+    const char *only = f->order.of_group ? q->device : f->target;
 
     if (q->id != 0) {
         return sql_open(db, err,

@@ -39,6 +39,8 @@ struct meta_order {
     char prefix[META_FETCH_TEXT_MAX + 1];
     bool urgent, uncertain, again;
     bool cancelled;
+    bool of_group;
+    uint64_t created_ms;
 };
 /* Gives the unfinished requests to a device, oldest first, and then the
  * cancelled ones that it has not confirmed. The caller frees *@out. */
@@ -56,10 +58,9 @@ struct meta_fetch {
     struct meta_order order;
     uint64_t seq; /* later fetches have higher ones */
     char target[META_DEVICE_MAX + 1];
-    bool of_group, triggered;
+    bool triggered;
     char reason[META_FETCH_TEXT_MAX + 1];
     char *user, *user_arn;
-    uint64_t created_ms;
     /* These count devices. Skipped ones are in the group, but no members. */
     uint64_t waiting, delivering, done, cancelled, failed, skipped, incomplete;
     uint64_t delivered_objects, delivered_bytes, pending_objects, pending_bytes;

@@ -22,7 +22,8 @@ from rig.edge.edge_agent import EDGE, Agent, enroll
 from rig.edge.edge_device import Item, edge
 from rig.edge.edge_parcels import Post, signed
 from rig.edge.edge_updates import Owner, kill, status_of, wait
-from rig.edge.fetching import fetch, now_ms
+from rig.edge.fetching import Fetch, fetch, now_ms, trigger
+from rig.edge.group_users import OF_THE_MANUAL, user
 from rig.edge.handovers import offer, order_for
 from rig.server import GODWIT
 
@@ -90,6 +91,10 @@ class Customer(following.Fleet):
 
     def readings(self):
         return [json.loads(line) for line in self.run().stdout.splitlines()]
+
+    def employee(self):
+        """Returns a user whose rights name only this customer's group."""
+        return user(self.store, pathlib.Path(self.folder), f"of-{self.name}", OF_THE_MANUAL.replace("acme", self.name))
 
     def takes(self, device, signer):
         return edge(self.store, "move", device.name, "--group", self.name, "--key", signer.path,
@@ -326,6 +331,48 @@ def test_a_fetch_fails_if_the_agent_has_no_initialization_segment(customer, sign
     code, said = fetch_the_past(d)
     assert code != 0 and "no initialization segment" in said.splitlines()[-1], said
     assert list(new.has(d).values()) == [FRAGMENT]
+
+
+def test_a_customer_learns_nothing_of_the_other_owner(store, customer, signer):
+    former, new = customer("hauler", KEEP), customer("courier", KEEP)
+    seller, buyer = former.employee(), new.employee()
+    d = Machine(former, "lorry", "--update-key", signer.public)
+    d.give("cam/old", b"old", x_godwit_duration="1ms")
+    recorded = wait(lambda: d.flush() or (rules := seller("GET devices/kept?name=lorry")["rules"]) and rules[0]["periods"])
+    hours = {"since_ms": now_ms() - 3600000, "until_ms": now_ms() + 3600000}
+    sellers = Fetch(d, seller("POST devices/fetches", {**hours, "group": "hauler", "prefix": "cam/n"})["id"])
+    sellers.until(lambda p: p["state"] == "delivering")
+
+    def is_hidden():
+        kept = buyer("GET devices/kept?name=lorry")["rules"]
+        shown = store.cli("edge", "show", "lorry", "--ca", store.tls_ca, text=True,
+                          env=dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), buyer.keys))).stdout
+        return (not re.search(f"hauler|{former.recipient}", buyer.ask("GET devices")[1] + shown) and
+                all(period[0] >= recorded[0][1] for rule in kept for period in rule["periods"]))
+
+    d.cut_off()
+    new.takes(d, signer)
+    assert is_hidden() and buyer("GET devices")["devices"][0]["handover_state"] == "changing"
+    status, words = buyer.ask("POST devices/fetches", {**hours, "device": "lorry"})
+    assert status == 412 and "is changing hands" in words
+    d.line.down = False
+    moment = d.reaches("done")["report"]["handover_ms"]
+    d.give("cam/new", b"new", x_godwit_duration="1ms")
+    assert (sellers.done()["delivered"], sellers.done()["missing"]) == ([], [list(hours.values())])
+    assert is_hidden() and "s3://hauler/hauler/lorry/" in edge(store, "show", "lorry")
+
+    status, words = buyer.ask("POST devices/fetches", {**hours, "device": "lorry", "until_ms": moment})
+    assert status == 412 and "before lorry changed hands" in words
+    own = [buyer("POST devices/fetches", {**hours, "until_ms": now_ms() + 2000, kind: name})["id"]
+           for kind, name in (("device", "lorry"), ("group", "courier"))]
+    for identifier in own:
+        outcome = Fetch(d, identifier).done()
+        assert outcome["delivered_objects"] == 1 and outcome["delivered"][0][0] >= moment
+    assert (former.keys(), new.has(d)) == ([], {"cam/new": "new"})
+
+    assert fetch(d).done()["delivered_objects"] == 2 and trigger(d).done()
+    assert former.has(d) == {"cam/old": "old"}
+    assert [f["id"] for f in buyer("GET devices/fetches")["fetches"]] == own[::-1]
 
 
 def test_no_order_leaves_the_old_keys_in_use(store, customer, signer):

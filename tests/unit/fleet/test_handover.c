@@ -137,12 +137,54 @@ static void the_longer_prefix_decides_whose_a_key_is(void **)
     json_tree_free(settings);
 }
 
+#define TWO_OWNERS                                            \
+    "{\"handover\":{\"number\":3,\"serial\":500,\"former\":[" \
+    "{\"since_ms\":0,\"until_ms\":100},{\"since_ms\":200,\"until_ms\":500}]}}"
+#define CONFIRMED "{\"handover_serial\":500,\"handover_ms\":600}"
+
+static void a_request_reaches_only_its_owners_time(void **)
+{
+    constexpr uint64_t END = PERIODS_TIME_MAX;
+    static const struct {
+        const char *settings, *report;
+        uint64_t asked_ms;
+        bool of_group;
+        uint64_t from_ms, to_ms;
+    } rows[] = {
+        {"{}", nullptr, 50, true, 0, END},
+        {TWO_OWNERS, CONFIRMED, 50, false, 0, 100},
+        {TWO_OWNERS, CONFIRMED, 150, true, 0, 0},
+        {TWO_OWNERS, nullptr, 300, true, 200, 500},
+        {TWO_OWNERS, nullptr, 550, true, END, END},
+        {TWO_OWNERS, nullptr, 550, false, 0, END},
+        {TWO_OWNERS, CONFIRMED, 550, true, 600, END},
+        {TWO_OWNERS, CONFIRMED, 700, false, 0, END},
+        {"{}", CONFIRMED, 300, true, 0, 500},
+        {"{}", CONFIRMED, 700, true, 600, END},
+        {"{}", "{\"handover_serial\":500}", 300, true, 0, END},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct json_tree *settings = json_tree_of(rows[i].settings);
+        struct json_tree *report = json_tree_of(rows[i].report);
+        const struct period p =
+            handover_reach(json_tree_root(settings), 3, json_tree_root(report),
+                           rows[i].asked_ms, rows[i].of_group);
+
+        assert_int_equal(p.from_ms, rows[i].from_ms);
+        assert_int_equal(p.to_ms, rows[i].to_ms);
+        json_tree_free(settings);
+        json_tree_free(report);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_refusal_has_its_reason),
         cmocka_unit_test(only_the_device_ends_a_handover),
         cmocka_unit_test(the_longer_prefix_decides_whose_a_key_is),
+        cmocka_unit_test(a_request_reaches_only_its_owners_time),
     };
 
     return cmocka_run_group_tests(tests, nullptr, nullptr);
