@@ -279,7 +279,7 @@ static void put_held_keys(const struct held_keys *keys, struct json_writer *w)
 
 static void put_handover(const struct device_handover *h, struct json_writer *w)
 {
-    if (h->origin == nullptr) {
+    if (h->serial == 0) {
         return;
     }
     json_write_object(w, "handover");
@@ -288,7 +288,9 @@ static void put_handover(const struct device_handover *h, struct json_writer *w)
     json_write_u64(w, "spool_end", h->spool_end);
     json_write_u64(w, "ring_end", h->ring_end);
     json_write_u64(w, "first_ring_end", h->first_ring_end);
-    json_write_text(w, "origin", h->origin);
+    if (h->origin != nullptr) {
+        json_write_text(w, "origin", h->origin);
+    }
     json_write_array(w, "places");
     for (size_t i = 0; i < h->places.count; i++) {
         json_write_text(w, nullptr, h->places.items[i]);

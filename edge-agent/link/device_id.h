@@ -63,7 +63,8 @@ struct held_keys {
 /* Few devices have had so many owners. The latest place then gives way. */
 #define DEVICE_ID_PLACES_MAX 32
 
-/* The last handover (fleet/handover.h). It is zeroed if there was none. */
+/* The last handover (fleet/handover.h). It is zeroed if there was none. A new
+ * enrolment keeps only its serial and its time. */
 struct device_handover {
     uint64_t serial;
     uint64_t time_ms;             /* when its place last changed, or 0 */

@@ -26,6 +26,9 @@ struct strays {
     uint64_t unkept,
         unkept_bytes; /* queued, although such a rule covers them */
     bool drops, moves;
+    const struct device_handover *handover;
+    const char *place;         /* the device's present one */
+    unsigned long long former; /* of another owner than that of either place */
 };
 
 static bool is_below(const char *place, const char *key, size_t len)
@@ -197,6 +200,11 @@ static void count_key(struct strays *out, const char *key, size_t key_len)
     buf_free(&name);
 }
 
+static bool is_formers(const struct strays *s, const char *key, size_t len)
+{
+    return backlog_is_outside(s->place, key, len) && !is_below(s->to, key, len);
+}
+
 static void count_unkept(struct strays *out, const struct spool_object *o)
 {
     struct buf name = {0};
@@ -237,6 +245,8 @@ static void count_in(struct spool *s, void *arg)
         if (spool_get(s, id, &o, &text, NULL) == 0) {
             count_key(out, o.key, o.key_len);
             count_unkept(out, &o);
+            out->former += id < out->handover->spool_end &&
+                           is_formers(out, o.key, o.key_len);
         }
     }
     buf_free(&text);
@@ -253,9 +263,15 @@ static int count_kept(struct ring *r, void *arg, struct err *err)
 
     (void)err;
     for (enum ring_step step; (step = ring_next(r, &walk, &e)) != RING_END;) {
-        if (step == RING_FOUND && e.state != RING_DELIVERED &&
-            (e.id / RING_SLOTS == first.entry.id / RING_SLOTS ||
-             ring_get(r, e.id, &first, &text, NULL) == 0)) {
+        if (step != RING_FOUND ||
+            (e.id / RING_SLOTS != first.entry.id / RING_SLOTS &&
+             ring_get(r, e.id, &first, &text, NULL) != 0)) {
+            continue;
+        }
+        /* A delivered recording can be fetched again. */
+        out->former += e.id < out->handover->ring_end &&
+                       is_formers(out, first.key, first.key_len);
+        if (e.state != RING_DELIVERED) {
             out->held++;
             count_key(out, first.key, first.key_len);
         }
@@ -293,6 +309,15 @@ static int decide(const struct strays *s, enum backlog_fate fate,
 {
     unsigned long long kept = s->held - (fate == BACKLOG_DROP ? s->count : 0);
 
+    if (s->former > 0 && fate != BACKLOG_DROP) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "this device holds %llu objects of a former owner, which must not "
+            "move. Deliver its backlog first (godwit-edge flush), or repeat "
+            "the command with "
+            "--backlog drop to discard all that is outside %.80s",
+            s->former, s->to);
+    }
     if (s->were_sealed && !s->sealed_names && kept > 0 &&
         fate != BACKLOG_MOVE) {
         return err_set(err, ERR_PRECONDITION,
@@ -339,6 +364,7 @@ int backlog_judge(const char *data, enum backlog_fate fate,
     struct json_tree *policy = offered_policy(next);
     struct strays strays = {
         .keep_rules = json_at(json_tree_root(policy), "policy.keep"),
+        .handover = &present.handover,
         .drops = fate == BACKLOG_DROP,
         .moves = fate == BACKLOG_MOVE};
     char *from, *to;
@@ -347,7 +373,7 @@ int backlog_judge(const char *data, enum backlog_fate fate,
     from = device_id_load(data, &present, NULL) == 0
                ? place_of(&present, &strays.were_sealed)
                : mem_strdup("");
-    strays.from = from;
+    strays.from = strays.place = from;
     strays.to = to = place_of(next, &strays.sealed_names);
     /* An earlier move to the same place may not be finished. */
     if (present.moved_to != NULL && strcmp(present.moved_to, to) == 0) {
@@ -366,6 +392,9 @@ int backlog_judge(const char *data, enum backlog_fate fate,
         next->moved_from = mem_strdup(strays.from);
         next->moved_to = mem_strdup(to);
     }
+    /* The device still knows which periods it has delivered before then. */
+    next->handover.serial = present.handover.serial;
+    next->handover.time_ms = present.handover.time_ms;
     /* They were acknowledged for delivery, and a ring could overwrite them. */
     if (code == 0 && strays.unkept > 0) {
         log_line(LOG_WARN,

@@ -61,9 +61,10 @@ int backlog_inspect(const char *data, void (*visit)(struct spool *s, void *arg),
                     void *arg, struct err *err);
 
 /* Looks at the spool in @data before the identity @next replaces the present
- * one, and notes a move or a drop in @next. Returns ERR_PRECONDITION if objects
- * need a decision that @fate does not make, or if a moved key would be too
- * long. */
+ * one, and notes a move or a drop, and the time of a handover, in @next.
+ * Returns ERR_PRECONDITION if objects need a decision that @fate does not make,
+ * if a moved key would be too long, or if objects from before a handover would
+ * reach another owner. */
 int backlog_judge(const char *data, enum backlog_fate fate,
                   struct device_id *next, struct err *err);
 

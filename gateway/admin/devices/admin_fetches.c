@@ -168,7 +168,7 @@ static const char *whose(struct request *r, const char *action)
     return has_right ? "" : r->user->arn;
 }
 
-/* Returns a time from which @d is surely its present owner's. An enrolment
+/* Returns a time from which @d is surely its present owner's. A reflash
  * erases the traces of a handover, and an order's serial is its time. */
 static uint64_t owned_since(const struct meta_device *d)
 {

@@ -298,6 +298,28 @@ def test_the_place_decides_when_the_cluster_decrypts(store, customer, signer):
     assert store.s3.get_object(Bucket="second", Key="second/meter/after")["Body"].read() == b"new"
 
 
+def test_no_enrolment_moves_a_former_owners_backlog(store, customer, signer):
+    former, new = (customer(name, terms=("--seal", "cluster")) for name in ("cafe", "bar"))
+    d = Machine(former, "till", "--update-key", signer.public, "--hours", util.distant_hours())
+    d.give("takings", b"old")
+    kill(d)
+    edge(store, "move", "till", "--group", "bar", "--key", signer.path)
+    d.start()
+    wait(lambda: status_of(d).get("below") == "bar/bar/till/")
+    moment = d.status()["handover_ms"]
+    d.give("own", b"new")
+    kill(d)
+    edge(store, "revoke", "till")
+    again = d.data, f"https://127.0.0.1:{store.port}", edge(store, "enroll", "till", "--group", "bar").split()[-1]
+    for choice in ("--backlog", "move"), ():
+        assert "1 objects of a former owner" in enroll(*again, *choice).stderr
+    assert enroll(*again, "--backlog", "drop").returncode == 0
+    d.start()
+    d.flush()
+    assert (former.keys(), new.keys()) == ([], ["bar/till/own"])
+    assert d.status().get("handover_ms") == moment
+
+
 def fetch_the_past(d):
     """Records a minute in one fragment, and waits for a part of that as the command does."""
     began = now_ms()
