@@ -587,10 +587,14 @@ static int make_command(struct round *w, const struct meta_device *d,
             .policy = bytes_of(d->policy),
             .settings = bytes_of((const char *)settings->data)};
 
-        if (row != nullptr) {
-            /* The former owner may have an unused enrolment code. */
+        /* Whoever manages the former group may have an unused enrolment code.
+         */
+        if (row != nullptr ||
+            (*present != '\0' && strcmp(group, present) != 0)) {
             rng_bytes(nobodys, sizeof nobodys);
             next.code_hash = nobodys;
+        }
+        if (row != nullptr) {
             next.policy = bytes_of_buf(&row->iam);
         }
         device_row_command(d, &next, w->r->time_ms, &w->r->command);

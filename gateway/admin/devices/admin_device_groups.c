@@ -25,6 +25,7 @@
 #include "gateway/edge/device_update.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/admin_input.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/command/revision.h"
 #include "meta/tables/devices/command_device.h"
@@ -316,6 +317,19 @@ static int validate_move(struct request *r, const struct meta_device *d,
     return rc != 0 ? rc : device_handover_validate_move(r->store, d, &g, err);
 }
 
+static void note_cancelled_code(struct request *r, const struct meta_device *d,
+                                const char *group)
+{
+    if (d->code_expires_ms > r->time_ms && !device_setting_is(d, "group", "") &&
+        !device_setting_is(d, "group", group)) {
+        notices_add(
+            r,
+            "the enrolment code of %s is cancelled, because the device has "
+            "left its group; godwit edge enroll prints a new one",
+            d->name);
+    }
+}
+
 /* Without ?group, or with an empty one, the device leaves its group. */
 int admin_device_move(struct request *r, struct err *err)
 {
@@ -336,6 +350,7 @@ int admin_device_move(struct request *r, struct err *err)
         rc = device_policy_change(r, d.name, &change, &version, err);
     }
     if (rc == 0) {
+        note_cancelled_code(r, &d, change.group);
         rc = device_policy_renew(r, d.name, &ended, err);
     }
     ended_finish(&ended, r->json);

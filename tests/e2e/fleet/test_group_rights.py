@@ -125,6 +125,18 @@ def test_a_customer_cannot_capture_anothers_machine_by_taking_its_name(store, ac
     acme("DELETE devices?name=guessed")
 
 
+def test_a_device_that_leaves_a_group_loses_its_unused_code(store, acme, root, tmp_path):
+    ours = acme("POST devices", {"name": "leaver", "group": "acme"})["code"]
+    answer = root("POST devices/move?name=leaver&group=bolt")
+    assert "not known" in edge_agent.enroll(tmp_path / "leaver", store.endpoint, ours).stderr
+    assert "the enrolment code of leaver is cancelled" in str(answer["notices"])
+    operators = edge(store, "enroll", "joiner", "--bucket", "sensors", "--recipient", AGE).split()[-1]
+    root("POST devices/move?name=joiner&group=bolt")
+    assert edge_agent.enroll(tmp_path / "joiner", store.endpoint, operators).returncode == 0
+    for name in "leaver", "joiner":
+        root(f"DELETE devices?name={name}")
+
+
 def test_no_name_leads_into_the_prefix_of_another_group(store, acme, root, tmp_path):
     groups = {"eastern": "acme/east/", "short": "site1", "long": "site10/"}
     for group, prefix in groups.items():
