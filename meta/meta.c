@@ -647,7 +647,8 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
         }
         return err_set(err, rc, "%s", why.text);
     }
-    is_stamped = audit_stamp_add(command, clock_real_ms(), &stamped);
+    is_stamped =
+        audit_stamp_add(command, clock_real_ms(), meta_format(m), &stamped);
     rc = propose_and_wait(m, is_stamped ? &stamped : command, p, err);
     buf_wipe(&stamped);
     return rc == 0 ? await_local_copy(m, command, p, err) : rc;

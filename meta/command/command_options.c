@@ -192,7 +192,9 @@ static bool read_actor(const struct command *c, uint32_t *server,
     if (wire_ok(&r) && r.left > 0) {
         stamp->time_ms = get_u64(&r);
         stamp->words.p = get_blob(&r, AUDIT_WORDS_MAX, &stamp->words.len);
-        return wire_done(&r) && stamp->time_ms != 0;
+        stamp->names_result = r.left > 0;
+        return (!stamp->names_result || get_u8(&r) == 1) && wire_done(&r) &&
+               stamp->time_ms != 0;
     }
     return wire_done(&r);
 }
@@ -321,6 +323,9 @@ void command_options_decode(struct field_decoder *d, struct command *c)
             d->format = o->format > d->format ? o->format : d->format;
             o++;
         }
+    }
+    if (audit_stamp_of(c).names_result && d->format < AUDIT_RESULT_FORMAT) {
+        d->format = AUDIT_RESULT_FORMAT;
     }
     d->failed = d->failed != NULL ? d->failed : find_misfit(c);
     if (d->failed != NULL) {

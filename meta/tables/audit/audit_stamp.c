@@ -27,8 +27,13 @@ static bool needs_stamp(const struct command *c)
            (c->key.len == 0 || c->time_ms == 0);
 }
 
+static bool has_result(enum command_type type)
+{
+    return type == COMMAND_ERASE_REQUEST || type == COMMAND_DEVICE_ENROLL;
+}
+
 bool audit_stamp_add(const struct buf *command, uint64_t time_ms,
-                     struct buf *out)
+                     uint32_t format, struct buf *out)
 {
     static const uint8_t nobody[sizeof(uint32_t) + 4]; /* four empty texts */
     struct buf actor = {0}, words = {0};
@@ -49,6 +54,9 @@ bool audit_stamp_add(const struct buf *command, uint64_t time_ms,
     audit_words(&c, &words);
     put_u64(&actor, time_ms);
     put_text(&actor, words.len > 0 ? (const char *)words.data : "");
+    if (has_result(c.type) && format >= AUDIT_RESULT_FORMAT) {
+        put_u8(&actor, 1);
+    }
     buf_reserve(out,
                 len + META_TAGS_MAX); /* no copy of a secret is left behind */
     buf_append(out, command->data, len);

@@ -263,6 +263,18 @@ const char *audit_words_selector(unsigned selector)
     return selectors[selector];
 }
 
+/* The values of the other selectors can name people. */
+static void say_erasure(struct buf *out, const struct command_erase *e)
+{
+    say(out, "selector", audit_words_selector(e->selector));
+    if (e->selector == META_ERASE_DEVICE) {
+        char *device = mem_strndup((const char *)e->value.p, e->value.len);
+
+        say(out, "device", device);
+        free(device);
+    }
+}
+
 void audit_words(const struct command *c, struct buf *out)
 {
     CHECK(out->len == 0);
@@ -282,8 +294,10 @@ void audit_words(const struct command *c, struct buf *out)
             break;
         case COMMAND_ERASE_BEGIN:
         case COMMAND_ERASE_REQUEST:
-            say(out, "selector",
-                audit_words_selector(c->as_ERASE_BEGIN.erase.selector));
+            say_erasure(out, &c->as_ERASE_BEGIN.erase);
+            break;
+        case COMMAND_ERASE_AGAIN:
+            say(out, "erasure", DECIMAL(c->as_ERASE_AGAIN.request));
             break;
         case COMMAND_ERASE_CANCEL:
             say(out, "erasure", DECIMAL(c->as_ERASE_CANCEL.request));

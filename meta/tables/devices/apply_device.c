@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/values.h"
+#include "meta/tables/audit/audit_stamp.h"
 #include "meta/tables/devices/apply_fetch.h"
 #include "meta/tables/devices/command_device.h"
 
@@ -295,6 +296,9 @@ int apply_device_enroll(struct step *s, const struct command_device_enroll *c)
     }
     if (rc != 0 || s->status != 0) {
         return rc;
+    }
+    if (audit_stamp_of(s->c).names_result) {
+        audit_detail(s, "name=%s", name);
     }
     return device_enrol_anew(s, bytes_of(name), old, c->fingerprint);
 }

@@ -18,6 +18,7 @@
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/command/values.h"
+#include "meta/tables/audit/audit_stamp.h"
 #include "meta/tables/devices/apply_fetch.h"
 #include "meta/tables/erasures/apply_ledger.h"
 #include "meta/tables/erasures/clean_marks.h"
@@ -146,7 +147,7 @@ int apply_erase_begin(struct step *s, const struct command_erase_begin *c)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    return step_number(
+    rc = step_number(
         s, &s->body,
         SQL("INSERT INTO erasure (id, bucket, selector, key, version,"
             " field, value, reason, who, created, state, versions, keys,"
@@ -158,6 +159,10 @@ int apply_erase_begin(struct step *s, const struct command_erase_begin *c)
             U64(c->erase.version), TEXT(c->erase.field), TEXT(c->erase.value),
             TEXT(c->erase.reason), TEXT(c->erase.by), U64(c->time_ms),
             BLOB_OF(zeros, sizeof zeros)));
+    if (rc == 0 && audit_stamp_of(s->c).names_result) {
+        audit_detail(s, "erasure=%llu", (unsigned long long)s->body);
+    }
+    return rc;
 }
 
 static int stop_waiting(struct step *s, uint64_t request)

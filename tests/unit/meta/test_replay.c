@@ -119,7 +119,7 @@ static void encode_made(const struct made *m, struct buf *out)
                 .time_ms = m->made_ms);
     } else if (m->kind == SETTING) {
         COMMAND(&plain, USER_REMOVE, .name = bytes_of("ann"));
-        assert_true(audit_stamp_add(&plain, m->made_ms, out));
+        assert_true(audit_stamp_add(&plain, m->made_ms, 14, out));
     } else {
         COMMAND(out, USER_REMOVE, .name = bytes_of("ann"));
     }
