@@ -1,12 +1,14 @@
 // The audit log: who was let in and who was not, and what that goes by.
 
-import { admin, send, unchanged } from "./api.js";
-import { action, actor, details } from "./audit_words.js";
-import { aside, ask, badge, button, changed, choice, div, empty, field, h, head, hint, para,
-  table, told } from "./dom.js";
+import { admin, may, send, unchanged } from "./api.js";
+import { action, actor, details, storedWords } from "./audit_words.js";
+import { aside, ask, badge, button, changed, choice, empty, field, h, head, hint,
+  table } from "./dom.js";
 import { count, some, span, time } from "./format.js";
 
 const PAGE = 200;
+const SCAN = 5000; // the most entries that the server examines at once
+const TYPING_MS = 200; // a search waits this long for the next letter
 const DAY_MS = 86400000;
 const LEVELS = [["none", "Only permission changes"], ["denied", "Denied requests"],
   ["writes", "Writes and denied requests"], ["all", "All requests"]];
@@ -50,9 +52,10 @@ async function verify(tell, signal) {
 // A restore or recovery skips the numbers that the lost history may have used.
 const skipped = (e) => e.kind === "change" && e.operation.startsWith("CATALOGUE_") ? e.count : 0;
 
-const outcome = (e) => e.kind === "decision"
-  ? badge(e.denied ? "bad" : "good", e.denied ? "denied" : "allowed")
-  : badge(e.kind === "lost" ? "warn" : "off", e.kind === "lost" ? "gap" : "done");
+function outcome(e) {
+  if (e.kind === "decision") return e.denied ? ["bad", "denied"] : ["good", "allowed"];
+  return e.kind === "lost" ? ["warn", "gap"] : ["off", "done"];
+}
 
 // The log's own names, which `godwit audit ls` shows, are in the tooltips.
 function row(e, root) {
@@ -63,36 +66,75 @@ function row(e, root) {
     h("span", { title: e.operation }, action(e)),
     [[e.bucket, e.key].filter(Boolean).join("/"),
       details(e, root) && aside(` ${details(e, root)}`)],
-    [outcome(e), e.rule && aside(` ${e.rule}`)]];
+    [badge(...outcome(e)), e.rule && aside(` ${e.rule}`)]];
+}
+
+// What a search looks at: the entry's row, and the log's own names.
+const textOf = (e, root) => [time(e.time_ms || e.clock_ms), ...actor(e, root), e.address, action(e),
+  `${e.bucket}/${e.key}`, details(e, root), outcome(e)[1], e.rule,
+  e.user, e.access_key, e.operation, e.detail, e.request].join("\n").toLowerCase();
+
+/**
+ * Reads the log from its newest entry back. Each step gives the entries that have all words of
+ * @search, and the number of the entries that are still to be read.
+ */
+async function* matches({ number, base, root }, search, signal) {
+  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+  for (let from = number; from > base;) {
+    const after = Math.max(base, from - (words.length > 0 ? SCAN : PAGE));
+    const page = (await lines({ after, max: from - after, containing: storedWords(search) }, signal))
+      .map((line) => JSON.parse(line)).filter((e) => e.type === "entry" && e.number <= from);
+    from = page.length > 0 ? page[0].number - 1 - skipped(page[0]) : after;
+    yield { left: Math.max(from - base, 0), found: page.reverse().filter((e) => {
+      const text = textOf(e, root);
+      return words.every((word) => text.includes(word));
+    }) };
+  }
 }
 
 export async function show(_, signal) {
   const s = await admin("GET", "audit", { state: "" }, { signal });
   const body = h("div", {});
   const verdict = h("p", { role: "status" });
-  const find = h("input", { type: "search", placeholder: "User, bucket, action…",
-    "aria-label": "Search the loaded entries" });
-  const older = button("Show older entries", () => more().catch(told));
-  let from = s.number;
-  let entries = [];
+  const find = h("input", { type: "search", placeholder: "User, bucket, action…", maxlength: 1024,
+    "aria-label": "Search the audit log" });
+  const more = h("div", { class: "more", role: "status" });
+  let timer, asked = new AbortController();
 
-  function draw() {
-    const words = find.value.trim().toLowerCase();
-    const shown = entries.filter((e) => words === "" || [e.user, e.access_key, e.operation, e.detail,
-      ...row(e, s.root).map((cell) => para(cell).textContent)]
-      .some((t) => t.toLowerCase().includes(words)));
-    body.replaceChildren(shown.length > 0 ? table("Entries", [["Time", "when"], ["Who"],
-      ["Action"], ["Details", "long"], ["Result"]], shown.map((e) => row(e, s.root)))
-      : empty(entries.length > 0 ? `No matches in the last ${count(entries.length)}` : "No entries yet"));
-    older.hidden = from <= s.base;
+  async function search() {
+    asked.abort();
+    asked = new AbortController();
+    const [words, mine] = [find.value.trim(), AbortSignal.any([signal, asked.signal])];
+    const pages = matches(s, words, mine);
+    const entries = [];
+    let left = s.number - s.base;
+
+    function draw(most, last) {
+      if (entries.length > 0) {
+        body.replaceChildren(table("Entries", [["Time", "when"], ["Who"], ["Action"],
+          ["Details", "long"], ["Result"]], entries.slice(0, most).map((e) => row(e, s.root))));
+      } else {
+        body.replaceChildren(left > 0 ? "" : empty(words ? "No matches" : "No entries yet"));
+      }
+      more.replaceChildren(last);
+    }
+    async function fill(most) {
+      while (entries.length < most && left > 0) {
+        draw(most, hint(`Searching: ${some(left, "entry is", "entries are")} left…`));
+        const { value } = await pages.next();
+        mine.throwIfAborted();
+        entries.push(...value.found);
+        left = value.left;
+      }
+      draw(most, left > 0 || entries.length > most
+        ? button("Show older entries", () => fill(most + PAGE).catch(fail)) : "");
+    }
+    await fill(PAGE);
   }
-  async function more() {
-    const after = Math.max(s.base, from - PAGE);
-    const page = (await lines({ after, max: from - after || 1 }, signal))
-      .map((line) => JSON.parse(line)).filter((e) => e.type === "entry" && e.number <= from);
-    from = page.length > 0 ? page[0].number - 1 - skipped(page[0]) : after;
-    entries = [...entries, ...page.reverse()];
-    draw();
+  function fail(error) {
+    if (error.name === "AbortError") return;
+    more.replaceChildren(h("p", { class: "wrong" }, `Older entries were not searched. ${error.message}`),
+      button("Try again", () => search().catch(fail)));
   }
   async function check() {
     const tell = (level, words) => {
@@ -111,15 +153,17 @@ export async function show(_, signal) {
     }
   }
 
-  find.addEventListener("input", draw);
-  if (s.number > 0) await more();
-  else draw();
+  find.addEventListener("input", () => {
+    clearTimeout(timer);
+    timer = setTimeout(() => search().catch(fail), TYPING_MS);
+  });
+  await search();
   return { title: "Audit log", content: [
     head("Audit log", find,
-      button("Settings", () => settings(s)), button("Verify", check, "primary")),
+      may("AdminAuditSet") && button("Settings", () => settings(s)), button("Verify", check, "primary")),
     hint(`The newest entry has the number ${count(s.number)}. The log records ${
       LEVELS.find(([l]) => l === s.level)[1].toLowerCase()}, and keeps entries ${
       s.keep_ms ? `for ${duration(s.keep_ms)}` : "forever"}.`),
-    verdict, body, div("more", older),
+    verdict, body, more,
   ] };
 }

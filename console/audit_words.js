@@ -97,6 +97,23 @@ const REQUESTS = { GetObject: "Download an object", PutObject: "Upload an object
   HeadObject: "Look up an object", HeadBucket: "Look up a bucket", PostObject: "Upload an object",
   ListObjectsV2: "List objects", Status: "See the cluster's state" };
 
+// All else that the page's rows say, and that an entry itself may lack.
+const OWN_WORDS = `removed changed a setting; changed a bucket's migration; removed a user from a group;
+  added a user to a group; disabled enabled a master key; lifted set a legal hold; administer;
+  request was, requests were not recorded; the entries up to number expired; the store; not verified;
+  not signed in; root through device role of; keep forever never min days; allowed done gap;
+  jan feb mar apr may jun jul aug sept oct nov dec`;
+const VOCABULARY = [OWN_WORDS, ...[SETTINGS, CHANGES, REQUESTS].flatMap(Object.values)
+  .filter((words) => typeof words === "string")].join(" ").toLowerCase();
+
+/**
+ * The parts of a search that can only come from an entry itself, so that the server can look for
+ * them. A short number may be part of a time, and the server knows the case of A to Z only.
+ * @param {string} search
+ */
+export const storedWords = (search) => (search.toLowerCase().match(/[a-z\d]+/g) ?? [])
+  .filter((word) => !/^\d{1,4}$/.test(word) && !VOCABULARY.includes(word)).join(" ");
+
 /** @param {string} text @returns {Detail} */
 const detailOf = (text) => Object.fromEntries(text.split(" ").map((word) => word.split("=")));
 

@@ -112,6 +112,7 @@ paths:
       parameters:
         - {name: bucket, in: query, required: true, schema: {type: string}}
         - {name: key, in: query, required: true, schema: {type: string}}
+        - {name: version, in: query, description: "Its id; without it, the current version", schema: {type: string}}
       responses:
         "200":
           description: Of the first 64 chunks
@@ -1655,6 +1656,7 @@ paths:
         - {name: rotated, in: query, allowEmptyValue: true, description: "Accept up to 16 signing keys. Only with verify", schema: {type: boolean}}
         - {name: after, in: query, description: "Behind this number; without it, from the head on. Not with state or since", schema: {type: integer, minimum: 0}}
         - {name: since, in: query, description: "From the last checkpoint before this time on, in milliseconds. Not with state", schema: {type: integer, minimum: 0}}
+        - {name: containing, in: query, description: "Leave out the checkpoints, and the entries whose texts lack one of these words, whatever the case of A to Z. The first and the last entry of the page stay, so that the reader can go on from them. Only with after or since", schema: {type: string, maxLength: 2048}}
         - {name: max, in: query, description: "The entries of a page. Only with verify or without state", schema: {type: integer, minimum: 1, maximum: 5000, default: 1000}}
       responses:
         "200":

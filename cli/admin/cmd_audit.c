@@ -61,7 +61,8 @@ struct pages {
     const char *at; /* NULL: no page was read */
     uint64_t after; /* the last entry that was given */
     uint64_t since;
-    bool whole; /* begin with the head */
+    const char *containing; /* the server may leave out entries without it */
+    bool whole;             /* begin with the head */
     bool begun;
 };
 
@@ -73,10 +74,11 @@ static int next_page(struct pages *p, struct err *err)
     int rc;
 
     cli_size(by_time ? p->since : p->after, false, number);
-    rc = cli_ask(&p->o->common, "GET", PATH,
-                 STRINGS(by_time ? "since" : "after",
-                         from_start ? NULL : number, "max", "1000"),
-                 &p->page, err);
+    rc =
+        cli_ask(&p->o->common, "GET", PATH,
+                STRINGS(by_time ? "since" : "after", from_start ? NULL : number,
+                        "max", "1000", "containing", p->containing),
+                &p->page, err);
     p->begun = true;
     p->at = rc == 0 ? (const char *)p->page.text.data : NULL;
     return rc;
@@ -235,6 +237,14 @@ static void show(const struct json_node *json)
     result_log_line(stdout, &line);
 }
 
+/* Returns a text that every entry has for which is_asked holds, or NULL. The
+ * log has root under another name. */
+static const char *common_text(const struct options *o, const char *bucket)
+{
+    return o->user != nullptr && strcmp(o->user, "root") != 0 ? o->user
+                                                              : bucket;
+}
+
 static int list(const struct options *o, struct err *err)
 {
     struct pages p = {.o = o};
@@ -250,6 +260,7 @@ static int list(const struct options *o, struct err *err)
         rc = err_set(err, ERR_BAD_INPUT,
                      "--bucket: takes a bucket, without a key");
     }
+    p.containing = common_text(o, t.bucket);
     while (rc == 0) {
         const char *line;
         bool some = false;

@@ -11,6 +11,8 @@
  *                            the log's head and the checkpoint that it begins
  *                            with stand before them
  *     GET ?since=MS          from the last checkpoint before that time on
+ *     GET ...&containing=W   of such a page, the entries with all these words,
+ *                            and its first and last entry
  *     POST ?level=L&keys=plain|hashed&keep_ms=T    what is not said stays
  *     POST ?checkpoint       sign the last entry; its number, as JSON
  */
@@ -20,6 +22,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_write.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
@@ -122,6 +125,52 @@ static int put_page(struct request *r, struct buf *b, uint64_t after,
     return rc;
 }
 
+/* @words are separated by spaces. A refusal counts as the text "denied". */
+static bool contains_all(const struct audit_entry *e, const char *words)
+{
+    static const char *const rules[] = {
+#define X(name, value, text) [value] = text,
+        AUDIT_RULE_TABLE(X)
+#undef X
+    };
+    [[gnu::cleanup(buf_free)]] struct buf texts = {};
+    char *copy = mem_strdup(words), *rest = copy;
+    bool has_all = true;
+
+    CHECK(e->rule < sizeof rules / sizeof rules[0]);
+    buf_printf(&texts, "%s %s", e->denied ? "denied" : "", rules[e->rule]);
+    for (int i = 0; i < AUDIT_TEXT_COUNT; i++) {
+        buf_printf(&texts, " %.*s", (int)e->text[i].len, e->text[i].p);
+    }
+    while (has_all && rest != nullptr) {
+        has_all = strcasestr((char *)texts.data, strsep(&rest, " ")) != nullptr;
+    }
+    free(copy);
+    return has_all;
+}
+
+static int put_found(struct request *r, uint64_t after, size_t max,
+                     const char *words, struct err *err)
+{
+    struct meta_audit_row *rows = nullptr;
+    size_t count = 0;
+    int rc = meta_audit_list(r->store->meta, after, max, &rows, &count, err);
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        struct audit_entry e;
+
+        rc = audit_entry_read(rows[i].content, rows[i].len, &e, err);
+        if (rc == 0 && (i == 0 || i == count - 1 || contains_all(&e, words))) {
+            audit_line_entry(&r->reply_body, &e, rows[i].hash);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        free(rows[i].content);
+    }
+    free(rows);
+    return rc;
+}
+
 /* The head, and, when entries were cut, the checkpoint that the rest begins
  * with; gives its number. */
 static int put_head(struct request *r, struct buf *b, uint64_t *base,
@@ -150,6 +199,7 @@ static int put_head(struct request *r, struct buf *b, uint64_t *base,
 static int show_lines(struct request *r, struct err *err)
 {
     struct buf *lines = &r->reply_body;
+    const char *words = admin_param(r, "containing");
     uint64_t after = admin_number(r, "after"), max = admin_number(r, "max");
     int rc = 0;
 
@@ -159,7 +209,11 @@ static int show_lines(struct request *r, struct err *err)
     } else if (!admin_has(r, "after")) {
         rc = put_head(r, lines, &after, err);
     }
-    rc = rc == 0 ? put_page(r, lines, after, (size_t)max, err) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = words != nullptr ? put_found(r, after, (size_t)max, words, err)
+                          : put_page(r, lines, after, (size_t)max, err);
     return rc == 0 ? admin_reply_raw(r, "application/x-ndjson") : rc;
 }
 

@@ -7,6 +7,7 @@
 
 constexpr uint64_t PAGE = 1000;
 constexpr uint64_t AUDIT_PAGE_MAX = 5000;
+constexpr uint64_t AUDIT_WORDS_BYTES_MAX = 2048; /* a bucket, a key and a user */
 constexpr uint64_t NAMES_MAX = 1000; /* a dry run's counts cover the rest */
 
 /* ---- the audit log ---- */
@@ -29,6 +30,11 @@ ADMIN_INPUTS(AdminAudit,
         IN_NUMBER("since",
             "From the last checkpoint before this time on, in milliseconds", 0,
             INT64_MAX, .without = "state"),
+        IN_TEXT("containing",
+            "Leave out the checkpoints, and the entries whose texts lack one of "
+            "these words, whatever the case of A to Z. The first and the last "
+            "entry of the page stay, so that the reader can go on from them",
+            .max = AUDIT_WORDS_BYTES_MAX, .with = "after since"),
         IN_NUMBER("max", "The entries of a page", 1, AUDIT_PAGE_MAX,
             .otherwise = PAGE, .with = "verify !state")));
 
