@@ -1,5 +1,6 @@
 // Elements, from text only: nothing that a server says is ever read as HTML.
 
+import { inFormTerms } from "./field_errors.js";
 import { time } from "./format.js";
 import { trouble } from "./trouble.js";
 
@@ -383,7 +384,7 @@ export function ask({ title, body, act, verb = "Save", danger = false, wide = fa
         result = (await act(Object.fromEntries(new FormData(form)))) ?? true;
         dialog.close();
       } catch (error) {
-        wrong.textContent = error.message;
+        wrong.textContent = inFormTerms(error.message);
       }
       go.ariaDisabled = null;
     });

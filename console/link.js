@@ -38,7 +38,10 @@ async function steps(form) {
   return /** @type {Step[]} */ ([
     may("AdminRemoteBucket") && [`Create ${there}${lock ? " with Object Lock" : ""} unless it ` +
       "exists, and enable its versioning.",
-    () => admin("POST", "remotes/bucket", { name: remote, bucket: target, lock })],
+    () => admin("POST", "remotes/bucket", { name: remote, bucket: target, lock }).catch((error) => {
+      error.message = error.message.replace(/^bucket: /, "target: "); // as the form calls that bucket
+      throw error;
+    })],
     versioning !== "Enabled" && [`Enable versioning in ${bucket}. Overwritten ` +
       "and deleted objects then stay as old versions, which take up space.",
     () => saveSetting(bucket, "versioning", status("VersioningConfiguration"))],

@@ -96,7 +96,7 @@ def test_replication_is_set_up_from_start_to_end(page, store, axe):
         assert not axe or page.judge_by(axe) == []
         page.press("Review")
         page.press("Link")
-        page.sees("bucket: ", "dialog ~ dialog .wrong")
+        page.sees("“Name of the bucket”: ", "dialog ~ dialog .wrong")
         page.heard_refusal(400)
         assert "Status" not in s3.get_bucket_versioning(Bucket="photos")
         page.press("Cancel")
@@ -233,10 +233,9 @@ def test_the_audit_log_is_searched_as_it_is_shown(page, store):
     page.go("#/audit")
     search = page.find("input[type=search]")
     search.send_keys("sought/a/b ")
-    assert "Set a legal hold" in page.text("tbody")
-    search.clear()
+    page.until(lambda: "Set a legal hold" in page.text("tbody") and "Created a bucket" not in page.text("tbody"))
     search.send_keys("allowed")
-    assert "Set a legal hold" not in page.text("tbody")
+    page.sees("No matches")
 
 
 def test_the_audit_log_does_not_overstate_how_long_it_keeps_entries(page, store):
