@@ -276,32 +276,51 @@ export async function dryRun(name, query, counts, body) {
   return all;
 }
 
-/** @type {string[] | null} The admin operations that the user may call; null if unknown. */
-let permitted = null;
+/**
+ * @typedef {{ operations?: string[], actions?: string[], s3_endpoint?: string }} Rights A list that is
+ *   missing is unknown. The endpoint is where the server listens for S3, if the console is elsewhere.
+ */
 
-/** @type {string | undefined} Where the server listens for S3, if the console is elsewhere. */
-let s3Endpoint;
+/** @type {Rights} */
+let inStore = {};
+/** @type {Rights} Where the page that is shown is. */
+let here = {};
+
+/** @param {object} [place] @param {AbortSignal} [signal] @returns {Promise<Rights>} */
+const rightsAt = (place, signal) => admin("GET", "console/permissions", place, { signal }).catch(() => ({}));
 
 export async function loadPermissions() {
-  const answer = await admin("GET", "console/permissions").catch(() => null);
-  permitted = answer?.operations ?? null;
-  s3Endpoint = answer?.s3_endpoint;
+  inStore = here = await rightsAt();
 }
 
 // The address for others, or null if it is the console's own. The server cannot know of a proxy
 // in front of it, so the user must see this address.
 export function separateS3Address() {
-  if (!s3Endpoint) return null;
-  const url = new URL(s3Endpoint);
+  if (!inStore.s3_endpoint) return null;
+  const url = new URL(inStore.s3_endpoint);
   if (["0.0.0.0", "[::]"].includes(url.hostname)) url.hostname = location.hostname;
   return url.origin;
 }
 
 /**
- * Only decides what to show: the server checks every request.
- * @param {string} operation
+ * Makes `may` answer for the next page.
+ * @param {{ bucket: string, prefix?: string, key?: string } | undefined} place if it is in a bucket
+ * @param {AbortSignal} signal
  */
-export const may = (operation) => permitted?.includes(operation) ?? true;
+export async function enter(place, signal) {
+  const rights = place ? await rightsAt(place, signal) : inStore;
+  signal.throwIfAborted();
+  here = rights;
+}
+
+/**
+ * False if the user's rights or the bucket's state rule out an admin operation, such as "AdminErase",
+ * or an action of gateway/admin/console_rights.c, such as "s3:PutObject". It only decides what to
+ * show: the server checks every request.
+ * @param {string} name
+ */
+export const may = (name) =>
+  (name.startsWith("s3:") ? here.actions : inStore.operations)?.includes(name) ?? true;
 
 /**
  * A GET of the admin API that returns null if the user lacks the permission.
@@ -369,19 +388,25 @@ export async function vacant(name, found) {
   if (await found) throw new Error(`${name} already exists.`);
 }
 
-// @which: up to 1000 of [key, version or nothing].
-export async function deleteObjects(bucket, which) {
+const DELETE_MAX = 1000; // keys in one request
+
+/** @param {string} bucket @param {string[][]} which [key, version or nothing] each */
+export async function deleteObjects(bucket, which, headers = {}) {
   for (const [key, versionId] of which.filter(([key]) => NOT_XML.test(key))) {
     // With its slashes encoded, a browser removes no ".." from the key.
-    await send("DELETE", `${pathOf(bucket)}/${encode(key)}`, { query: { versionId } });
+    await send("DELETE", `${pathOf(bucket)}/${encode(key)}`, { query: { versionId }, headers });
   }
   const plain = which.filter(([key]) => !NOT_XML.test(key));
-  if (plain.length === 0) return;
-  const body = xml("Delete", ...plain.map(([key, version]) => xml("Object",
+  while (plain.length > 0) await deleteBatch(bucket, plain.splice(0, DELETE_MAX), headers);
+}
+
+/** @param {string} bucket @param {string[][]} which @param {object} headers */
+async function deleteBatch(bucket, which, headers) {
+  const body = xml("Delete", ...which.map(([key, version]) => xml("Object",
     xmlText("Key", key), version ? xmlText("VersionId", version) : "")));
   const sum = btoa(String.fromCharCode(...sha256(body)));
   const answer = await s3("POST", bucket, undefined, { query: { delete: "" },
-    headers: { "x-amz-checksum-sha256": sum }, body });
+    headers: { ...headers, "x-amz-checksum-sha256": sum }, body });
   const error = all(answer, "Error")[0];
   if (error) throw new ApiError(200, text(error, "Code"), `${text(error, "Key")}: ${text(error, "Message")}`);
 }

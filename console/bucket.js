@@ -38,9 +38,10 @@ async function versioning(bucket) {
     act: () => saveSetting(bucket, "versioning", xml("VersioningConfiguration",
       xmlText("Status", on ? "Suspended" : "Enabled"))) });
 
-  return panel("Versioning", small(verb, "versioning", turn),
+  return panel("Versioning", may("s3:PutBucketVersioning") && small(verb, "versioning", turn),
     para(badge(on ? "good" : "off", now || "Off")),
-    hint(on ? "Overwritten and deleted objects can be restored."
+    hint(on ? "Overwritten and deleted objects can be restored. With Object Lock or replication, " +
+      "versioning cannot be suspended."
       : "Without versioning, overwritten or deleted objects cannot be restored."));
 }
 
@@ -59,7 +60,7 @@ async function lock(bucket, isSet) {
         xmlText("Mode", mode), xmlText(unit, period)))));
   };
   const edit = async () => change({ title: "Object Lock and default retention", act: save, body: [
-    !config && [para("Saving enables Object Lock, which needs versioning."),
+    !config && [para("Saving enables Object Lock."),
       warnings(await settingNotices({ "object-lock": "" }))],
     para("New versions cannot be deleted during this period. Existing versions keep ",
       "their retention."),
@@ -68,9 +69,9 @@ async function lock(bucket, isSet) {
         "Leave it empty for no default."), field("Unit", choice("unit", ["Days", "Years"], unit))),
     modeField("mode", now("Mode"))] });
 
-  return panel("Object Lock", small("Edit", "Object Lock", edit),
+  return panel("Object Lock", may("s3:PutBucketObjectLockConfiguration") && small("Edit", "Object Lock", edit),
     para(config ? badge("good", "Enabled") : badge("off", "Off")),
-    hint(!config ? "Object Lock protects versions from deletion for a retention period."
+    hint(!config ? "Object Lock protects versions from deletion for a retention period. It needs versioning."
       : now(unit) ? `New versions are retained for ${some(Number(now(unit)),
         unit.slice(0, -1).toLowerCase())} in ${now("Mode").toLowerCase()} mode.`
         : "New versions have no default retention."));
@@ -97,7 +98,7 @@ async function encryption(bucket, isSet) {
       : saveSetting(bucket, "encryption", "");
   } });
 
-  return panel("Default encryption", small("Edit", "default encryption", edit),
+  return panel("Default encryption", may("s3:PutEncryptionConfiguration") && small("Edit", "default encryption", edit),
     para(cipher ? badge("good", cipher === "AES256" ? "SSE-S3" : `SSE-KMS, key ${key || "s3"}`)
       : badge("off", "Off")),
     hint("This applies to uploads that do not ask for encryption themselves."));
@@ -118,7 +119,7 @@ function storage(bucket, b) {
     await admin("POST", "buckets", { bucket, ec: ec.trim() || "default", compression });
   } });
 
-  return panel("Storage", small("Edit", "storage", edit),
+  return panel("Storage", may("AdminBucketSet") && small("Edit", "storage", edit),
     facts([["Erasure code", b.ec], ["Compression", b.compression]]),
     r.wanted && hint(`Objects are being rewritten${r.here ? `: ${r.objects_done} of ${
       some(r.objects, "object")} are done${r.eta_s ? `, about ${span(r.eta_s)} left` : ""}` : ""}.`));
@@ -160,7 +161,7 @@ function publicNotice(bucket, { public_policy, public_acl }) {
   return (public_policy || public_acl) && notice({ level: "warn", title: "This bucket is public.",
     advice: [public_policy && "Its bucket policy gives access to anyone. ", public_acl &&
       ["Its ACL gives access to anyone, or to all users. ",
-        button("Make the ACL private…", close, "small")]] });
+        may("s3:PutBucketAcl") && button("Make the ACL private…", close, "small")]] });
 }
 
 async function access(bucket, signal) {
@@ -206,7 +207,8 @@ export async function show([bucket], signal) {
     tabs(bucket, "Settings",
       may("AdminErase") && h("a", { class: "button", href: pageOf("erasures", bucket) },
         "Erase objects…"),
-      button("Delete bucket", () => remove(bucket))),
+      may("s3:DeleteBucket") && (seen?.deletable === false ? hint("Only an empty bucket can be deleted.")
+        : button("Delete bucket", () => remove(bucket)))),
     seen && publicNotice(bucket, seen),
     seen?.usage && limits(bucket, seen.usage),
     div("tiles wide", tiles), lists,

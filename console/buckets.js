@@ -10,8 +10,9 @@ export const tabs = (bucket, here, ...more) => [
   crumbs(["Buckets", "#/buckets"], [bucket]),
   head(bucket, more),
   h("nav", { class: "tabs", "aria-label": "Bucket" }, [["Objects", "objects"],
-    ["Deleted", "deleted"], ["Settings", "bucket"], may("AdminPolicy") && ["Data policy", "policy"],
-    ["Calendar", "calendar"]].filter(Boolean)
+    may("s3:ListBucketVersions") && ["Deleted", "deleted"], ["Settings", "bucket"],
+    may("AdminPolicy") && ["Data policy", "policy"],
+    may("s3:ListBucketVersions") && ["Calendar", "calendar"]].filter(Boolean)
     .map(([name, page]) => h("a", { href: pageOf(page, bucket),
       "aria-current": name === here && "page" }, name)))];
 
@@ -79,12 +80,13 @@ export async function show(_, signal) {
     b.public_policy || b.public_acl ? badge("bad", "Public") : badge("off", "Private"),
     ...usageOf(b.usage), time(b.created_ms),
     [h("a", { href: pageOf("bucket", b.name), "aria-label": `Settings of ${b.name}` }, "Settings"),
-      small("Delete", b.name, () => remove(b.name))]] });
+      b.deletable && small("Delete", b.name, () => remove(b.name))]] });
 
   return {
     title: "Buckets",
     content: [
-      head("Buckets", button("Open by name", open), button("Create bucket", make, "primary")),
+      head("Buckets", button("Open by name", open),
+        may("s3:CreateBucket") && button("Create bucket", make, "primary")),
       buckets.length > 0
         ? filtered("Buckets", [["Name"], ["Access"], ["Objects", "number"], ["Size", "number"],
           ["Created", "side"], ["", "do"]], buckets.map(row))

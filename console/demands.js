@@ -111,7 +111,7 @@ function asWritten(policy) {
 /** @param {string} bucket @param {object | null} policy */
 function rulesEditor(bucket, policy) {
   const { version = 1, bucket: _, rules: __, ...more } = asWritten(policy ?? {});
-  return editor({ title: "Data policy", noun: "rule", syntax: "JSON",
+  return editor({ title: "Data policy", noun: "rule", syntax: "JSON", right: "AdminPolicyPut",
     about: "A data policy says how long objects are kept and how they must be encrypted. " +
       "If several rules apply to an object, the strictest wins." + (Object.keys(more).length > 0
       ? ` This policy also sets ${Object.keys(more).join(", ")}; see the JSON.` : ""),

@@ -103,11 +103,11 @@ const one = (g, now, offers) => drawnFrom([g.policy, g.defaults],
   crumbs(["Devices", "#/devices"], ["Groups", "#/device-groups"], [g.name]),
   head(g.name, g.devices > 0 &&
     h("a", { class: "button", href: pageOf("group-recordings", g.name) }, "Recordings"),
-  button("Remove", () => sure("Remove", g.name,
+  may("AdminDeviceGroupRemove") && button("Remove", () => sure("Remove", g.name,
     "Only a group without devices can be removed.",
     () => admin("DELETE", "devices/groups", { name: g.name }), "#/device-groups")),
   // The code of a group with sealed names carries a key, which the console never has.
-  !g.defaults.names && button("Add devices", () => code(g.name), "primary")),
+  !g.defaults.names && may("AdminDeviceGroupCode") && button("Add devices", () => code(g.name), "primary")),
   div("tiles",
     card("Devices", big(count(g.devices)),
       facts([["Overdue", count(g.overdue)], g.changing_hands > 0 && ["Changing hands", count(g.changing_hands)],

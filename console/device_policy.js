@@ -1,7 +1,7 @@
 // The form for the policy of a device or a group (docs/reference/DEVICES.md). It writes only the fields that
 // the user has changed, so it keeps every member that it does not know.
 
-import { admin, send, unchanged } from "./api.js";
+import { admin, may, send, unchanged } from "./api.js";
 import { editText, parseJson } from "./document.js";
 import { ask, button, choice, Declined, div, facts, field, h, hint, panel, report, small,
   warn } from "./dom.js";
@@ -155,7 +155,8 @@ export function policyCard(whose, policy, effect, reread) {
     (/** @type {string} */ text) => commit(parseJson(text || "{}")));
   const values = leaves(policy);
 
-  return panel("Policy", [button("Edit as JSON", raw, "small"), button("Edit policy", form, "small")],
+  return panel("Policy", may("AdminDevicePolicy") &&
+    [button("Edit as JSON", raw, "small"), button("Edit policy", form, "small")],
     values.length > 0 ? facts(values) : hint("There is no policy."));
 }
 

@@ -1,7 +1,7 @@
 // One way to edit every document that is a list of rules: a table, a form for one rule, the
 // raw document one click away, and a review of the consequences before anything is saved.
 
-import { unchanged } from "./api.js";
+import { may, unchanged } from "./api.js";
 import { ask, button, Declined, h, hint, panel, report, small, table, told, warnings } from "./dom.js";
 
 /** @typedef {Record<string, string>} Form */
@@ -11,6 +11,7 @@ import { ask, button, Declined, h, hint, panel, report, small, table, told, warn
  * @template Rule
  * @typedef {object} Kind
  * @property {string} title
+ * @property {string} right what it takes to change the document; see `may`
  * @property {string} noun what one rule is called
  * @property {string} about what the document does
  * @property {string} [none] what to add if there are no rules
@@ -69,11 +70,12 @@ export function editor(kind, current) {
   const remove = (/** @type {Rule} */ rule) =>
     commit(kind.write(rules.filter((r) => r !== rule))).then(report, told);
 
-  return panel(title, [small(`Edit as ${syntax}`, `(${title})`, raw),
+  const edits = may(kind.right);
+  return panel(title, edits && [small(`Edit as ${syntax}`, `(${title})`, raw),
     button(`Add ${noun}`, () => edit(undefined), "small")],
   hint(kind.about, rules.length === 0 && ` ${kind.none ?? `There are no ${noun}s yet.`}`),
   rules.length > 0 && table(title, [...kind.columns, ["", "do"]], rules.map((rule, i) => [
-    ...kind.cells(rule), [small("Edit", `${noun} ${i + 1}`, () => edit(rule)),
+    ...kind.cells(rule), edits && [small("Edit", `${noun} ${i + 1}`, () => edit(rule)),
       small("Remove", `${noun} ${i + 1}`, () => remove(rule))]])));
 }
 

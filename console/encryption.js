@@ -1,6 +1,6 @@
 // Master keys encrypt the key of each encrypted object, and the root key encrypts them.
 
-import { admin, over } from "./api.js";
+import { admin, may, over } from "./api.js";
 import { ask, badge, button, caution, changed, command, facts, field, h, head, hint, panel, para,
   small, sure, table, told } from "./dom.js";
 import { some, time } from "./format.js";
@@ -13,6 +13,7 @@ import { some, time } from "./format.js";
 
 /** @param {Record<string, string>} query */
 const post = (query) => admin("POST", "master-keys", query);
+const mayChange = () => may("AdminMasterKeySet");
 
 const make = () => ask({ title: "Create a master key", verb: "Create",
   body: field("Name", { name: "name", required: true, maxlength: 128 },
@@ -38,12 +39,13 @@ const changeRoot = () => ask({ title: "Replace the root key?", verb: "Replace",
 const row = (k) => [h("b", {}, k.name),
   k.disabled ? badge("bad", "Disabled") : badge("good", "Enabled"), k.number, time(k.created_ms),
   k.number > 1 ? time(k.rotated_ms) : "",
-  [small("Rotate", k.name, () => rotate(k.name)), k.disabled
+  mayChange() && [small("Rotate", k.name, () => rotate(k.name)), k.disabled
     ? small("Enable", k.name, () => post({ name: k.name, enable: "" }).then(changed, told))
     : small("Disable", k.name, () => disable(k.name))]];
 
 /** @param {Root} root */
-const rootCard = (root) => panel("Root key", root.mark && button("Replace…", changeRoot, "small"),
+const rootCard = (root) => panel("Root key", root.mark && mayChange() &&
+  button("Replace…", changeRoot, "small"),
   root.mark ? facts([["State", root.unclean.length > 0
     ? badge("warn", `The old key is still on ${some(root.unclean.length, "server")}`)
     : badge("good", "In use")],
@@ -62,7 +64,7 @@ export async function show(_, signal) {
   const { root, keys } = await admin("GET", "master-keys", {}, { signal });
 
   return { title: "Encryption", content: [
-    head("Encryption", button("Create master key", make, "primary")),
+    head("Encryption", mayChange() && button("Create master key", make, "primary")),
     hint("Master keys encrypt stored objects. The key “s3” is used when an upload or a bucket ",
       "asks for encryption without naming a key. To sign requests, use ",
       h("a", { href: "#/keys" }, "access keys"), "."),

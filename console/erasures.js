@@ -1,6 +1,6 @@
 // Erasing for ever, by name, prefix, pattern, person or device, and the receipts.
 
-import { admin, dryRun, send } from "./api.js";
+import { admin, dryRun, may, send } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
 import { aside, ask, badge, button, caution, changed, choice, div, empty, facts, field, h, head,
   hint, live, para, redraw, report, small, table, told, warn, warnings } from "./dom.js";
@@ -144,9 +144,10 @@ erasures.reverse().map((e) => [e.id,
   state(e), count(e.versions), [time(e.created_ms), aside(` ${e.by}`)],
   [small("Check", `what ${e.id} has left`, () => showLeft(e.id).catch(told)),
     e.state === "done" && e.clean
-    ? small("Receipt", `of ${e.id}`, () => receipt(e.id).catch(told))
-    : [e.interim > 0 && small("Interim receipt", `of ${e.id}`, () => receipt(e.interim).catch(told)),
-      isOpen(e) && small("Cancel", e.id, () => cancel(e.id))]]]));
+    ? may("AdminEraseReceipt") && small("Receipt", `of ${e.id}`, () => receipt(e.id).catch(told))
+    : [e.interim > 0 && may("AdminEraseReceipt") &&
+      small("Interim receipt", `of ${e.id}`, () => receipt(e.interim).catch(told)),
+      isOpen(e) && may("AdminEraseCancel") && small("Cancel", e.id, () => cancel(e.id))]]]));
 
 export async function show([bucket], signal) {
   const body = h("div", {});
@@ -167,6 +168,6 @@ export async function show([bucket], signal) {
 
   await live(look, signal);
   return { title: "Erasures", content: [
-    head("Erasures",
+    head("Erasures", may("AdminErase") &&
       button("Erase…", () => begin(bucket).catch(told))), body] };
 }

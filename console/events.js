@@ -1,6 +1,6 @@
 // The targets of events, and their queues.
 
-import { admin, stored, unchanged, vacant } from "./api.js";
+import { admin, may, stored, unchanged, vacant } from "./api.js";
 import { aside, ask, badge, button, changed, empty, facts, field, h, head, hint, live, para, redraw,
   small, sure, table } from "./dom.js";
 import { ago, count, some } from "./format.js";
@@ -57,7 +57,8 @@ const row = (t) => [
     t.refused > 0 && h("small", { class: "wrong" }, ` ${some(t.refused, "event")} refused`),
     t.lost > 0 && h("small", { class: "wrong" }, ` ${some(t.lost, "event")} lost`)],
   count(t.waiting), count(t.sent),
-  [small("Edit", t.name, () => set(t)), small("Remove", t.name, () => remove(t.name))]];
+  [may("AdminEventTarget") && small("Edit", t.name, () => set(t)),
+    may("AdminEventTargetRemove") && small("Remove", t.name, () => remove(t.name))]];
 
 export async function show(_, signal) {
   const body = h("div", {});
@@ -75,6 +76,6 @@ export async function show(_, signal) {
   await live(look, signal);
   return { title: "Events", content: [
     head("Events",
-      button("Add a target", () => set(), "primary")),
+      may("AdminEventTarget") && button("Add a target", () => set(), "primary")),
     hint("Targets receive event notifications. Choose the events in the settings of each bucket."), body] };
 }

@@ -1,6 +1,6 @@
 // Groups of users. The policy of a group applies to each of its members.
 
-import { admin } from "./api.js";
+import { admin, may } from "./api.js";
 import { ask, button, card, caution, changed, choice, crumbs, h, head, hint, pageOf, row, small,
   sure, table, told } from "./dom.js";
 import { time } from "./format.js";
@@ -33,9 +33,9 @@ function members({ name, members: inside }, users) {
   return card("Members", inside.length > 0 ? table("Members", [["User"], ["", "do"]],
     inside.map((user) => [
       h("a", { href: pageOf("users", user), class: "main" }, nameOf(user).name),
-      small("Remove", nameOf(user).name, () => admin("DELETE", "groups/members",
+      may("AdminGroupLeave") && small("Remove", nameOf(user).name, () => admin("DELETE", "groups/members",
         { name, user }).then(changed, told))]))
-    : hint("No members yet."), others.length > 0 &&
+    : hint("No members yet."), others.length > 0 && may("AdminGroupJoin") &&
     row(choice("user", others.map((u) => [u.name, nameOf(u.name).name]), "", "User"),
       "Add member", join));
 }
@@ -49,7 +49,7 @@ export async function show([full], signal) {
 
   return { title: name, content: [
     crumbs(["Users and groups", "#/users"], [name]),
-    head(name, button("Delete group", () => remove(full).catch(told))),
+    head(name, may("AdminGroupRemove") && button("Delete group", () => remove(full).catch(told))),
     hint(`Created ${time(g.created_ms)}`,
       account ? ` in the account ${account}.` : ". Its members are accounts."),
     g.state === "disabled" && caution("This group is disabled. Unless an import did that, its members may do nothing."),

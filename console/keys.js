@@ -60,8 +60,8 @@ const COLUMNS = [["Access key"], ["Restrictions"], ["Last used", "side"], ["Crea
 /** @param {Key} key @param {object} query */
 const cells = (key, query = {}) => [h("code", {}, key.access_key), termsOf(key),
   key.used_ms > 0 ? time(key.used_ms) : "Not recorded", time(key.created_ms),
-  [small("Rotate", key.access_key, () => rotate(key.access_key, query)),
-    small("Delete", key.access_key, () => sure("Delete", key.access_key,
+  [(query === OWN || may("AdminKeyPut")) && small("Rotate", key.access_key, () => rotate(key.access_key, query)),
+    (query === OWN || may("AdminKeyRemove")) && small("Delete", key.access_key, () => sure("Delete", key.access_key,
       "Requests and sessions that use this key stop working at once.",
       () => admin("DELETE", "keys", { access_key: key.access_key, ...query }), location.hash))]];
 
@@ -96,7 +96,7 @@ export async function show(_, signal) {
   });
 
   return { title: "Access keys", content: [
-    head("Access keys",
+    head("Access keys", may("AdminKeyPut") &&
       names.length > 0 && button("Create access key", () => addKeyFor(names), "primary")),
     hint("Programs and people sign their requests with access keys. Root's configured keys are ",
       "not listed here. Keys that encrypt objects are under ",

@@ -1,6 +1,6 @@
 // The frame around all pages: signing in, the menu, and which page is shown.
 
-import { endSession, loadPermissions, may, signOut, whenOver, who } from "./api.js";
+import { endSession, enter, loadPermissions, may, signOut, whenOver, who } from "./api.js";
 import { ask, button, div, h, icon, para, shut, stopTransfers, transferTitles, tray, wasShut }
   from "./dom.js";
 import { finishSignIn, reasonOf, showSignIn } from "./signin.js";
@@ -155,6 +155,12 @@ function place() {
   }
 }
 
+/** Where in a bucket a page is, if it is in one. @param {string} name @param {string[]} rest */
+function bucketOf(name, [bucket = "", path]) {
+  if (belongs[name] !== "buckets") return undefined;
+  return { bucket, ...name === "object" ? { key: path } : { prefix: path } };
+}
+
 async function show() {
   const [name, rest] = place();
   const mine = new AbortController();
@@ -170,6 +176,7 @@ async function show() {
   main.setAttribute("aria-busy", "true");
   try {
     if (!Object.hasOwn(pages, name)) throw new Error(`There is no page "${name}".`);
+    await enter(bucketOf(name, rest), mine.signal);
     const { title, content } = await pages[name](rest, mine.signal);
     if (mine.signal.aborted) return;
     document.title = `${title} · Godwit`;

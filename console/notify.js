@@ -1,6 +1,6 @@
 // The event notifications of a bucket. Rules that the form cannot make are kept as they are.
 
-import { adminMaybe, all, parseXml, saveSetting, setting, text, unchanged, xml, xmlText } from "./api.js";
+import { adminMaybe, all, may, parseXml, saveSetting, setting, text, unchanged, xml, xmlText } from "./api.js";
 import { ask, button, changed, choice, field, h, hint, panel, small, sure, table } from "./dom.js";
 
 const KINDS = [["ObjectCreated:*", "created"], ["ObjectRemoved:*", "deleted"],
@@ -36,16 +36,16 @@ export async function notifications(bucket) {
     field("Target", known ? choice("target", known.targets.map((t) => t.name))
       : h("input", { name: "target", required: true }))],
   act: (form) => save([...raw, written(form)]).then(changed) });
-  const hasTargets = known?.targets.length !== 0;
+  const hasTargets = known?.targets.length !== 0, edits = may("s3:PutBucketNotification");
 
-  return panel("Event notifications", hasTargets && button("Add notification", add, "small"),
+  return panel("Event notifications", edits && hasTargets && button("Add notification", add, "small"),
     hint("The bucket can notify an HTTP endpoint or a broker when objects change. ",
-      !hasTargets && [h("a", { href: "#/events" }, "Add a target"), " first."]),
+      !hasTargets && may("AdminEventTarget") && [h("a", { href: "#/events" }, "Add a target"), " first."]),
     rules.length > 0 && table("Event notifications", [["When an object is"], ["Prefix"],
       ["Suffix"], ["Target"], ["", "do"]], rules.map((rule, i) => [
       all(rule, "Event").map((e) => label(e.textContent)).join(", "),
       ...filterOf(rule), targetOf(rule),
-      small("Remove", `notification ${i + 1}`, () => sure("Remove", "this notification",
+      edits && small("Remove", `notification ${i + 1}`, () => sure("Remove", "this notification",
         `These events will no longer be sent to ${targetOf(rule)}.`,
         () => save(raw.filter((_, n) => n !== i))))])));
 }

@@ -312,7 +312,7 @@ const isPublic = (s) => s.Effect === "Allow" &&
  * @param {(policy: string) => Promise<unknown>} save
  */
 export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(current, bucket), save,
-  title: "Bucket policy", reread: () => setting(bucket, "policy"),
+  title: "Bucket policy", right: "s3:PutBucketPolicy", reread: () => setting(bucket, "policy"),
   about: "The bucket policy gives other users or the public access to this bucket.",
   columns: [["Users"], ...COLUMNS], cells: (s) => [who(s), ...cells(s)],
   fields: (old) => fields(old, bucket), build: (form, old) => build(checked(form, current), old, bucket),
@@ -339,6 +339,7 @@ export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(curren
  */
 export const identityPolicy = (list, holder, about, save, fallback) => editor({
   ...jsonOf(policiesOf(holder).own), save, title: "Permissions", about, columns: COLUMNS, cells,
+  right: list === "users" ? "AdminUserPut" : "AdminGroupPut",
   reread: async () => {
     const now = await stored(list, holder.name);
     return now && policiesOf(now).own;

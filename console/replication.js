@@ -100,10 +100,12 @@ const linkRow = (l, managed) => [[h("b", {}, l.bucket),
   aside(` to ${l.both ? "and from " : ""}${l.remote}/${l.target}`)],
 state(l), checked(l.check), count(l.owed), size(l.owed_bytes),
 [may("AdminLinkCheck") && small("Check", l.bucket, () => startCheck(l.bucket).then(changed, told)),
-  !managed && small("Unlink", l.bucket, () => unlink(l).catch(told))]];
+  !managed && may("s3:PutReplicationConfiguration") &&
+    small("Unlink", l.bucket, () => unlink(l).catch(told))]];
 /** @param {Remote} r */
 const remoteRow = (r) => [h("b", {}, r.name), r.url,
-  [small("Edit", r.name, () => set(r)), small("Remove", r.name, () => remove(r.name))]];
+  [may("AdminRemotePut") && small("Edit", r.name, () => set(r)),
+    may("AdminRemoteRemove") && small("Remove", r.name, () => remove(r.name))]];
 
 /** @param {Remote} r */
 const isSite = (r) => r.access_key.startsWith("GODWITSITE");
@@ -133,7 +135,7 @@ export async function show(_, signal) {
       ? [empty("No remotes yet", para("A remote is another S3 store that gets a copy of ",
         "every change in a bucket. Add one, and then link a bucket to it."))]
       : [...await moves(signal), div("head", h("h2", {}, "Linked buckets"),
-        others === 0 && button("Link a bucket", link)),
+        others === 0 && may("s3:PutReplicationConfiguration") && button("Link a bucket", link)),
         links.length > 0 ? table("Linked buckets", [["Bucket", "long"], ["State", "long"],
           ["Last check", "long"], ["Queued", "number"], ["Size", "number side"], ["", "do"]],
         links.map((/** @type {Link} */ l) => linkRow(l, others > 0)))
@@ -145,6 +147,6 @@ export async function show(_, signal) {
 
   await live(look, signal);
   return { title: "Replication", content: [
-    head("Replication", button("Add a remote", () => set(), "primary")),
+    head("Replication", may("AdminRemotePut") && button("Add a remote", () => set(), "primary")),
     hint("Clients never wait for a remote. Changes are queued while it is down."), body] };
 }

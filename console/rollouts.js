@@ -1,11 +1,13 @@
 // Rollouts: how far the policy, the parcel and the updates of a group of devices have got.
 
-import { admin, adminMaybe } from "./api.js";
+import { admin, adminMaybe, may } from "./api.js";
 import { ask, badge, card, changed, field, h, notice, pageOf, small, table, told } from "./dom.js";
 import { count, time } from "./format.js";
 
 /** @type {Record<string, string>} */
 const LEVELS = { done: "good", running: "good", halted: "bad" };
+/** @type {Record<string, string>} The operation that offers each kind. */
+const OFFERS = { policy: "AdminDevicePolicy", parcel: "AdminDeviceParcelPut", update: "AdminDeviceUpdatePut" };
 
 const titleOf = (/** @type {any} */ r) => ({ policy: "Policy", parcel: `Parcel ${r.serial}`,
   update: `Update ${r.version} for ${r.arch}` })[/** @type {"policy"} */ (r.kind)];
@@ -53,7 +55,7 @@ export async function rolloutsCard(name, signal) {
     rollouts.map((r) => [titleOf(r), badge(LEVELS[r.state], r.state), `${r.share}%`,
       `${count(r.current)} of ${count(r.selected)}`, count(r.trial + r.downloading + r.paused),
       count(r.waiting + r.held), count(r.failed), count(r.silent), count(r.unable),
-      small("Change the share", `of ${titleOf(r)}`, () => changeShare(name, r).catch(told))])),
+      may(OFFERS[r.kind]) && small("Change the share", `of ${titleOf(r)}`, () => changeShare(name, r).catch(told))])),
     problems.length > 0 && table("Devices with problems",
       [["Device"], ["Rollout"], ["State"], ["Reason", "long"]], problems));
 }

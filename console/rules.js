@@ -178,7 +178,7 @@ const number = (name, value, min = 1) => ({ name, value, type: "number", min });
 /** @param {string} bucket @param {boolean} isSet */
 export const lifecycle = (bucket, isSet) => xmlEditor(bucket, isSet, "lifecycle",
   ["LifecycleConfiguration", "Rule"], {
-    title: "Lifecycle rules", noun: "lifecycle rule",
+    title: "Lifecycle rules", noun: "lifecycle rule", right: "s3:PutLifecycleConfiguration",
     about: "These rules delete objects, old versions and unfinished uploads when they reach " +
       "an age. The calendar shows the dates.",
     columns: [["Applies to", "long"], ["Actions", "long"], ["State"]],
@@ -224,7 +224,7 @@ const describeCors = (rule) => `Pages from ${texts(rule, "AllowedOrigin")
 /** @param {string} bucket @param {boolean} isSet */
 export const cors = (bucket, isSet) => xmlEditor(bucket, isSet, "cors",
   ["CORSConfiguration", "CORSRule"], {
-    title: "CORS rules", noun: "CORS rule",
+    title: "CORS rules", noun: "CORS rule", right: "s3:PutBucketCORS",
     about: "These rules let scripts on other websites send requests to the bucket.",
     columns: [["Origins", "long"], ["Methods", "long"], ["Request headers"]],
     cells: (rule) => ["AllowedOrigin", "AllowedMethod", "AllowedHeader"]
@@ -260,7 +260,8 @@ export const cors = (bucket, isSet) => xmlEditor(bucket, isSet, "cors",
 /** @param {string} bucket @param {boolean} isSet */
 export const tags = (bucket, isSet) => xmlEditor(bucket, isSet, "tagging",
   ["Tagging", "TagSet", "Tag"], {
-    title: "Tags", noun: "tag", about: "Tags label the bucket, for example with its team.",
+    title: "Tags", noun: "tag", right: "s3:PutBucketTagging",
+    about: "Tags label the bucket, for example with its team.",
     columns: [["Key", "long"], ["Value", "long"]],
     cells: (tag) => [text(tag, "Key"), text(tag, "Value")],
     fields: (tag) => [

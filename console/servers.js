@@ -1,7 +1,7 @@
 // Servers and drives: their state, how full they are, and what the cluster survives without
 // each of them.
 
-import { admin, adminMaybe } from "./api.js";
+import { admin, adminMaybe, may } from "./api.js";
 import { aside, ask, badge, button, card, changed, check, command, div, facts, h, head, hint, live,
   para, redraw, report, small, table, told } from "./dom.js";
 import { count, size, some, time } from "./format.js";
@@ -79,7 +79,7 @@ async function remove(part, isDown) {
 /** @param {Part} part @param {boolean} isDraining @param {boolean} isDown */
 function actions(part, isDraining, isDown) {
   const action = (label, run) => small(label, part.name, () => run().catch(told));
-  return [
+  return may(part.kind === "server" ? "AdminServer" : "AdminDrive") && [
     !isDown && !isDraining && [action("Check impact", () => impact(part)),
       action("Drain…", () => drain(part))],
     isDraining && action("Cancel draining", () =>
@@ -176,7 +176,7 @@ async function tokens(signal) {
   return [h("h2", {}, "Join tokens"), table("Tokens",
     [["Token"], ["Note"], ["Expires", "when"], ["Uses left", "number"], ["", "do"]],
     list.map((t) => [h("code", {}, t.id), t.note, time(t.expires_ms), t.uses,
-      small("Revoke", t.id, () => admin("DELETE", "tokens", { id: t.id })
+      may("AdminTokenRevoke") && small("Revoke", t.id, () => admin("DELETE", "tokens", { id: t.id })
         .then(changed, told))]))];
 }
 
@@ -204,7 +204,7 @@ export async function show(_, signal) {
   return { title: "Servers", content: [
     head("Servers and drives",
       button("Add a drive", addDrive),
-      s.cluster && button("Add a server", () => addServer(s).catch(told),
+      s.cluster && may("AdminTokenCreate") && button("Add a server", () => addServer(s).catch(told),
         "primary")),
     body, s.cluster && await tokens(signal),
   ] };

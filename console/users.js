@@ -1,6 +1,6 @@
 // Users, groups and accounts in one list.
 
-import { admin, adminMaybe } from "./api.js";
+import { admin, adminMaybe, may } from "./api.js";
 import { bucketsField, namesIn } from "./bucket_fields.js";
 import { ask, button, choice, crumbs, empty, field, h, head, hint, icon, pageOf, panel, para, small,
   sure, told } from "./dom.js";
@@ -56,16 +56,16 @@ const addTenant = () => ask({ title: "Create a tenant", verb: "Create",
 
 async function add() {
   const buckets = await bucketsField();
-  const may = choice("may", [["", "None yet"], ...Object.keys(LEVELS),
+  const level = choice("may", [["", "None yet"], ...Object.keys(LEVELS),
     ...Object.keys(ROLES)]);
   const update = () => {
-    buckets.disabled = buckets.hidden = !LEVELS[may.value];
+    buckets.disabled = buckets.hidden = !LEVELS[level.value];
   };
-  may.addEventListener("change", update);
+  level.addEventListener("change", update);
   update();
   await ask({
     title: "Create a user", verb: "Create",
-    body: [nameField(), field("Permissions", may, "You can change them later."), buckets],
+    body: [nameField(), field("Permissions", level, "You can change them later."), buckets],
     act: (form) => create({ name: form.name, account: "root",
       policy: form.may === "" ? undefined : policyOf(LEVELS[form.may]
         ? statements(form.may, namesIn(form.buckets))
@@ -111,7 +111,7 @@ function permissions(user) {
       user.kind === "tenant" ? "only restricts a tenant" : "replaces this default"}.`, save, OWN);
   }
   return [identityPolicy("users", user, "A user may do only what a policy allows.", save),
-    otherPolicies(user, (arn, name) => small("Detach", name, () => sure("Detach", name,
+    otherPolicies(user, (arn, name) => may("AdminUserPut") && small("Detach", name, () => sure("Detach", name,
       "The policy no longer applies to this user.", () => update({ detach: arn }))))];
 }
 
@@ -125,12 +125,12 @@ async function one(full, signal) {
 
   return { title: name, content: [
     crumbs(["Users and groups", "#/users"], [name]),
-    head(name, button(`Delete ${user.kind === "tenant" ? "tenant" : kind ?? "user"}`, () => sure("Delete", name,
+    head(name, may("AdminUserRemove") && button(`Delete ${user.kind === "tenant" ? "tenant" : kind ?? "user"}`, () => sure("Delete", name,
       "Its access keys and sessions stop working at once.",
       () => admin("DELETE", "users", { name: full }), "#/users"))),
     hint(`Created ${time(user.created_ms)}`, account ? ` in the account ${account}.` : ".",
       member.length > 0 && [" Member of ", member, "."]),
-    keys && !kind && panel("Access keys",
+    keys && !kind && panel("Access keys", may("AdminKeyPut") &&
       button("Create access key", () => addKey(full).catch(told), "small"),
       keys.keys.length > 0 ? keyTable(keys.keys) : hint(`${name} has no key and cannot sign in.`)),
     permissions(user),
@@ -153,8 +153,9 @@ export async function show([name], signal) {
   ].sort((a, b) => a.name.localeCompare(b.name));
 
   return { title: "Users and groups", content: [
-    head("Users and groups", button("Create tenant", addTenant),
-      button("Create group", groups.add), button("Create user", add, "primary")),
+    head("Users and groups", may("AdminUserPut") && button("Create tenant", addTenant),
+      may("AdminGroupPut") && button("Create group", groups.add),
+      may("AdminUserPut") && button("Create user", add, "primary")),
     rows.length > 0
       ? filtered("Users and groups", [["Name"], ["Type"], ["Permissions", "long"], ["Membership"],
         ["Account", "side"]], rows)

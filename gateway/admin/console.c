@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "gateway/access/s3_auth.h"
+#include "gateway/admin/console_rights.h"
 #include "gateway/admin/console_signin.h"
 #include "gateway/admin/console_user.h"
 #include "gateway/gateway_internal.h"

@@ -1,6 +1,5 @@
 #include "gateway/admin/console_user.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,14 +7,11 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "gateway/access/device_rights.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/users/identities.h"
-#include "gateway/access/users/own_keys.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/setting_warnings.h"
 #include "gateway/admin/buckets/usage_report.h"
-#include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "store/identity/access.h"
@@ -24,42 +20,6 @@
 #include "store/store.h"
 
 #define BUCKETS_AT_ONCE 1000 /* read from the catalogue in one query */
-
-/* ---- permissions ---- */
-
-static bool may_administer(struct request *r, const char *operation)
-{
-    enum audit_rule rule = r->rule;
-    char action[64];
-    bool may;
-
-    snprintf(action, sizeof action, "godwit:%s", operation);
-    may = device_rights_admit(r, action);
-    r->rule = rule;
-    return may;
-}
-
-void console_show_permissions(struct request *r)
-{
-    struct json_writer w = json_write_start(&r->reply_body);
-
-    json_write_array(&w, "operations");
-    for (int op = S3_OP_NONE + 1; op < S3_OPS_COUNT; op++) {
-        const struct s3_operation *o = s3_operation((enum s3_op)op);
-        if (o->admin != NULL && may_administer(r, o->name)) {
-            json_write_text(&w, NULL, o->name);
-        }
-    }
-    if (own_keys_check(r, NULL) == 0) {
-        json_write_text(&w, NULL, "OwnKeys");
-    }
-    json_write_end(&w);
-    if (r->store->options->admin_listen != nullptr) {
-        json_write_text(&w, "s3_endpoint", r->gateway->endpoint);
-    }
-    reply_json_finish(r, 200, &w);
-    request_done(r);
-}
 
 /* ---- buckets ---- */
 
@@ -104,15 +64,23 @@ static int by_bucket(const void *name, const void *line)
 }
 
 /* A bucket that was created after the report was read has no line in it. */
-static void put_usage(struct bucket_list *list, const char *name)
+static const struct usage_line *find_usage(const struct usage_report *u,
+                                           const char *name)
 {
-    const struct usage_report *u = &list->usage;
-    const struct usage_line *line =
-        u->bucket_count == 0 ? NULL
-                             : bsearch(name, u->buckets, u->bucket_count,
-                                       sizeof *u->buckets, by_bucket);
-    struct json_writer *w = &list->json;
+    return u->bucket_count == 0 ? NULL
+                                : bsearch(name, u->buckets, u->bucket_count,
+                                          sizeof *u->buckets, by_bucket);
+}
 
+static bool has_versions(const struct usage_line *line)
+{
+    return line != nullptr && line->counted &&
+           line->count[META_COUNT_VERSIONS] + line->count[META_COUNT_MARKERS] >
+               0;
+}
+
+static void put_usage(struct json_writer *w, const struct usage_line *line)
+{
     if (line != NULL) {
         json_write_object(w, "usage");
         json_write_bool(w, "counted", line->counted);
@@ -131,6 +99,7 @@ static int put_bucket(struct request *r, const struct meta_bucket *bucket,
 {
     struct access_bucket *b = NULL;
     struct json_writer *w = &list->json;
+    const struct usage_line *line = find_usage(&list->usage, bucket->name);
     bool lists;
     int rc = access_bucket(r->store, bucket->name, &b, err);
 
@@ -143,10 +112,13 @@ static int put_bucket(struct request *r, const struct meta_bucket *bucket,
         json_write_text(w, "name", bucket->name);
         json_write_u64(w, "created_ms", bucket->created_ms);
         if (lists) { /* a listing would tell as much */
-            put_usage(list, bucket->name);
+            put_usage(w, line);
         }
         json_write_bool(w, "public_policy", is_public_by_policy(b));
         json_write_bool(w, "public_acl", is_public_by_acl(b));
+        json_write_bool(w, "deletable",
+                        !has_versions(line) && s3_may(r, "s3:DeleteBucket",
+                                                      bucket->name, nullptr));
         json_write_end(w);
     }
     access_bucket_free(b);

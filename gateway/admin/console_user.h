@@ -11,14 +11,10 @@
 
 struct request;
 
-/* GET /-/console/permissions: the operations of the admin API that the user may
- * call. It only shapes the menu; every request is still authorized itself. */
-void console_show_permissions(struct request *r);
-
 /* GET /-/console/buckets[?bucket=NAME]: the buckets that the user owns or may
- * list, their usage, and whether they are public. ListBuckets cannot serve
- * here: as on AWS, it needs s3:ListAllMyBuckets and shows only an account's own
- * buckets. */
+ * list, their usage, whether they are public, and whether the user could delete
+ * them. ListBuckets cannot serve here: as on AWS, it needs s3:ListAllMyBuckets
+ * and shows only an account's own buckets. */
 void console_show_buckets(struct request *r);
 
 /* GET /-/console/principal?bucket=NAME&name=USER: the "arn" of a user, for

@@ -96,6 +96,40 @@ def test_permissions_are_those_of_the_policy(store):
     assert {"Status", "AdminUsers"} <= set(ask(store.raw(), "permissions")["operations"])
 
 
+def test_actions_are_those_that_the_rights_and_the_state_leave(store):
+    def actions(client, **place):
+        return {name.removeprefix("s3:") for name in ask(client, "permissions", **place)["actions"]}
+    root = store.raw()
+    store.cli("bucket", "add", "plain-one")
+    store.cli("bucket", "add", "versioned-one", "--versioning", "on")
+    store.client().create_bucket(Bucket="locked-one", ObjectLockEnabledForBucket=True)
+    by_state = {"PutBucketVersioning", "PutBucketObjectLockConfiguration", "PutObjectLegalHold"}
+    assert [by_state - actions(root, bucket=f"{kind}-one") for kind in ("plain", "versioned", "locked")] == [
+        {"PutBucketObjectLockConfiguration", "PutObjectLegalHold"}, {"PutObjectLegalHold"}, {"PutBucketVersioning"}]
+
+    # The condition is on a header that only the upload itself will have.
+    carl = add_user(store, "carl", allow("s3:PutObject", "arn:aws:s3:::plain-one/in/*", Condition={
+        "StringEquals": {"s3:x-amz-server-side-encryption": "AES256"}}))
+    for place, may in (({}, True), ({"prefix": "in/a/"}, True), ({"prefix": "out/"}, False),
+                       ({"key": "in/a"}, True), ({"key": "i"}, False)):
+        assert ("PutObject" in actions(carl, bucket="plain-one", **place)) == may, place
+    assert actions(carl) == actions(carl, bucket="missing") == actions(carl, bucket="x" * 500) == set()
+    assert actions(root) == {"CreateBucket", "PutReplicationConfiguration"}
+    assert actions(add_user(store, "dora", allow("s3:CreateBucket", "arn:aws:s3:::dora-*"))) == {"CreateBucket"}
+
+
+def test_a_page_of_the_audit_log_can_be_searched(store):
+    def page(**query):
+        lines = store.raw().request("GET", path="/-/audit", query={"after": "0", **query}).body.splitlines()
+        return [e for e in map(json.loads, lines) if e["type"] == "entry"]
+    for name in "needle-1", "needle-2", "straw":
+        store.client().create_bucket(Bucket=name)
+    whole = page()
+    found = page(containing="NEEDLE  _create", max=str(len(whole)))
+    assert found == [e for e in whole if e in (whole[0], whole[-1]) or e["bucket"].startswith("needle")]
+    assert page(containing="needle straw", max=str(len(whole))) == [whole[0], whole[-1]]
+
+
 def test_a_history_has_one_of_three_periods(store):
     reply = store.raw().request("GET", path="/-/status", query={"history": "year"})
     assert reply.status == 400 and b"history: must be hour, day or week" in reply.body

@@ -2,44 +2,17 @@
 
 Method: users get the policies that the console's form builds, and work in the browser.
 """
-import contextlib
 import json
 import os
 
 from rig.console import console_fixtures
+from rig.console.users import add_user, signed_in, statements_of
 
 axe = console_fixtures.axe  # a fixture
 store = console_fixtures.store  # a fixture
 browser = console_fixtures.browser  # a fixture
 page = console_fixtures.page  # a fixture
 FULL = "List, download, upload and delete objects"
-
-
-def statements_of(page, level, bucket):
-    return page.driver.execute_async_script(
-        "const [level, bucket, done] = arguments;"
-        "import('/-/console/policy.js').then((policy) => done(policy.statements(level, [bucket])));", level, bucket)
-
-
-def add_user(store, name, statements):
-    policy = json.dumps({"Version": "2012-10-17", "Statement": statements})
-    made = store.raw().request("POST", path="/-/users", body=json.dumps({"name": name, "policy": policy}).encode())
-    return [json.loads(made.body)[key] for key in ("access_key", "secret_key")]
-
-
-@contextlib.contextmanager
-def signed_in(page, keys):
-    page.run("sessionStorage.clear()")
-    page.driver.get("about:blank")
-    page.sign_in(*keys)
-    page.find("nav#menu")
-    try:
-        yield
-    finally:
-        page.run("sessionStorage.clear()")
-        page.driver.get("about:blank")
-        page.driver.get(f"{page.base}/-/console")
-        page.complaints()  # of the requests that the user's policy refuses
 
 
 def choose_file(page, tmp, name, size):
