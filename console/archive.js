@@ -22,7 +22,7 @@ const isTooMuch = (objects) => objects.length > ZIP_FILES_MAX || bytesOf(objects
  */
 async function expand(bucket, folders, chosen, signal) {
   const objects = new Map(chosen.map((o) => [o.key, o]));
-  for (const prefix of [...folders, ...objects.keys()].filter((key) => key.endsWith("/"))) {
+  for (const prefix of folders) {
     for await (const page of pages({ bucket, prefix, signal })) {
       page.forEach((o) => objects.set(o.key, o));
       if (isTooMuch([...objects.values()])) return [...objects.values()];

@@ -7,40 +7,108 @@ import { count } from "./format.js";
  * @typedef {{ key: string, size: number, modified: string }} Entry
  * @typedef {Entry & { meta: any }} Found
  * @typedef {{ folders: string[], objects: Entry[], next?: string, note?: string,
- *   notices?: string[] }} Page
+ *   notices?: string[], unsearched?: string[] }} Page
+ * @typedef {Entry & { id: string, isMarker: boolean, isLatest: boolean }} Version
+ * @typedef {{ entries: Version[], next?: string[] }} Versions
+ * @typedef {{ key: string, markers: string[], version: string }} Deleted The ids of the markers
+ *   above the newest version, and that of this version, or "" if none is left.
  * @typedef {{ bucket: string, prefix: string, deleted?: boolean, most?: number,
  *   signal?: AbortSignal }} Place
  */
 
 export const PAGE = 200;
 const SCAN = 1000; // the most that S3 lists at once
+const TOP_VERSIONS = 20; // nearly always enough to get below the markers of one key
+const LAST_CHARACTER = "\u{10ffff}";
 const SCANS_MAX = 20; // pages that a search reads before the user has to ask for more
 const REQUESTS_MAX = 100; // for one age; each examines up to 10,000 objects, and returns SCAN
 const AGES = ["1h", "1d", "30d", ""];
 export const PARTIAL = "There are too many objects to search them all, so newer ones may exist.";
 
 /**
+ * One page of versions and delete markers, the newest of each key first.
+ * @param {Place} place @param {string[]} after a key, and perhaps one of its versions
+ * @returns {Promise<Versions>}
+ */
+async function versions({ bucket, prefix, most = SCAN, signal }, [key, version]) {
+  const answer = await s3("GET", bucket, undefined, { signal, query: { versions: "", prefix,
+    "encoding-type": "url", "max-keys": most, "key-marker": key, "version-id-marker": version || undefined } });
+
+  return {
+    entries: [...answer.children].filter((node) => ["Version", "DeleteMarker"].includes(node.localName))
+      .map((node) => ({ key: listedName(node, "Key"), size: Number(text(node, "Size")),
+        modified: text(node, "LastModified"), id: text(node, "VersionId"),
+        isMarker: node.localName === "DeleteMarker", isLatest: text(node, "IsLatest") === "true" })),
+    next: text(answer, "IsTruncated") !== "true" ? undefined
+      : [listedName(answer, "NextKeyMarker"), text(answer, "NextVersionIdMarker")],
+  };
+}
+
+/**
+ * Every deleted object below a prefix, page by page. The caller may restore those that it has got.
+ * @param {Place} place @param {boolean} isKey only the object whose key is the prefix
+ * @returns {AsyncGenerator<Deleted[]>}
+ */
+export async function* deletedObjects(place, isKey) {
+  /** @type {Deleted[]} */
+  const found = [];
+  /** @type {string[] | undefined} */
+  let after = [];
+  while (after) {
+    /** @type {Versions} */
+    const page = await versions({ ...place, most: isKey ? TOP_VERSIONS : SCAN }, after);
+    for (const { key, id, isMarker, isLatest } of page.entries) {
+      if (isMarker && isLatest && (!isKey || key === place.prefix)) found.push({ key, markers: [], version: "" });
+      const last = found.at(-1);
+      if (last?.key !== key || last.version) continue;
+      if (isMarker) last.markers.push(id);
+      else last.version = id;
+    }
+    // The markers of the page's last key may go on in the next page.
+    const isOpen = page.next && found.at(-1)?.key === page.next[0] && !found.at(-1)?.version;
+    yield found.splice(0, found.length - (isOpen ? 1 : 0));
+    after = isKey && !isOpen ? undefined : page.next;
+  }
+}
+
+/**
+ * S3 cannot list only the folders that have deleted objects, so this reads into all. It skips the
+ * rest of a folder that has one, or that has filled a whole page. That one is called unsearched.
+ * @param {Place} place @param {string} [after] @param {boolean} [deep]
+ * @returns {Promise<Page>}
+ */
+async function listDeleted(place, after = "[]", deep = false) {
+  const { entries, next } = await versions({ ...place, most: SCAN }, JSON.parse(after));
+  const folderOf = (/** @type {string} */ key) =>
+    deep ? "" : key.slice(0, key.indexOf("/", place.prefix.length) + 1);
+  const deleted = entries.filter((v) => v.isMarker && v.isLatest);
+  const folders = new Set(deleted.map((v) => folderOf(v.key)).filter(Boolean));
+  const last = next ? folderOf(next[0]) : "";
+  const unsearched = last && !folders.has(last) && entries[0].key.startsWith(last) ? [last] : [];
+
+  if (unsearched.length > 0) folders.add(last);
+  const skips = folders.has(last) && !next?.[0].startsWith(last + LAST_CHARACTER);
+  return { folders: [...folders], unsearched, objects: deleted.filter((v) => !folderOf(v.key)),
+    next: next && JSON.stringify(skips ? [last + LAST_CHARACTER] : next) };
+}
+
+/**
  * One page of the objects, or of the deleted objects, below a prefix.
  * @param {Place} place @param {string} [after] @param {boolean} [deep] into subfolders, too
  * @returns {Promise<Page>}
  */
-export async function list({ bucket, prefix, deleted, most = PAGE, signal }, after, deep) {
-  const [marker, version] = deleted && after ? JSON.parse(after) : [];
+export async function list(place, after, deep) {
+  if (place.deleted) return deep ? listDeleted(place, after, true) : gather((next) => listDeleted(place, next), after);
+  const { bucket, prefix, most = PAGE, signal } = place;
   const answer = await s3("GET", bucket, undefined, { signal, query: {
     delimiter: deep ? undefined : "/", "encoding-type": "url", "max-keys": deep ? SCAN : most,
-    prefix, ...(deleted ? { versions: "", "key-marker": marker, "version-id-marker": version }
-      : { "list-type": 2, "continuation-token": after }) } });
+    prefix, "list-type": 2, "continuation-token": after } });
 
   return {
     folders: all(answer, "CommonPrefixes").map((node) => listedName(node, "Prefix")),
-    objects: (deleted ? all(answer, "DeleteMarker")
-      .filter((node) => text(node, "IsLatest") === "true") : all(answer, "Contents"))
-      .map((node) => ({ key: listedName(node, "Key"), size: Number(text(node, "Size")),
-        modified: text(node, "LastModified") })),
-    next: text(answer, "IsTruncated") !== "true" ? undefined
-      : deleted ? JSON.stringify([listedName(answer, "NextKeyMarker"),
-        text(answer, "NextVersionIdMarker") || undefined])
-        : text(answer, "NextContinuationToken"),
+    objects: all(answer, "Contents").map((node) => ({ key: listedName(node, "Key"),
+      size: Number(text(node, "Size")), modified: text(node, "LastModified") })),
+    next: text(answer, "IsTruncated") === "true" ? text(answer, "NextContinuationToken") : undefined,
   };
 }
 
@@ -70,11 +138,13 @@ export async function* pages(place) {
  */
 async function gather(read, after, enough = PAGE) {
   /** @type {Page} */
-  const found = { folders: [], objects: [], next: after };
-  for (let i = 0; i === 0 || (found.next && i < SCANS_MAX && found.objects.length < enough); i++) {
+  const found = { folders: [], objects: [], unsearched: [], next: after };
+  const size = () => found.folders.length + found.objects.length;
+  for (let i = 0; i === 0 || (found.next && i < SCANS_MAX && size() < enough); i++) {
     const page = await read(found.next);
     found.folders.push(...page.folders ?? []); // an expression finds no folders
     found.objects.push(...page.objects);
+    found.unsearched?.push(...page.unsearched ?? []);
     found.next = page.next;
     found.note ??= page.notices && `Warning: ${page.notices}.`;
   }

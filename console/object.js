@@ -1,15 +1,19 @@
 // One object: its content, details, versions, and where it is stored.
 
 import { adminMaybe, all, deleteObjects, isReachable, linkTo, listedName, may, pathOf, s3,
-  secondsLeft, send, separateS3Address, text, unchanged, versioningOf, xml, xmlText } from "./api.js";
+  secondsLeft, send, separateS3Address, text, unchanged, xml, xmlText } from "./api.js";
+import { bypassField, bypassHeaders, lockOf, obstacle } from "./bypass.js";
 import { ask, badge, button, card, changed, choice, command, div, empty, facts, field, h, hint,
   pageOf, panel, para, say, small, sure, table, told } from "./dom.js";
 import { quoted, size, some, span, time } from "./format.js";
+import { deletedObjects } from "./listing.js";
 import { path } from "./objects.js";
 import { adminAll } from "./pages.js";
 import { preview } from "./preview.js";
 import { modeField } from "./retention.js";
 import { trouble } from "./trouble.js";
+import { copyVersion, mayCopyVersions, mayRemoveMarkers, mayUndelete, removeMarkers,
+  riskOfCopy } from "./undelete.js";
 import { undoNote } from "./undo.js";
 
 // ---- acting ----
@@ -58,11 +62,26 @@ const stamp = ({ headers }) =>
 const still = (bucket, key, query, head) =>
   unchanged(stamp(head), send("HEAD", pathOf(bucket, key), { query }).then(stamp));
 
-const remove = (bucket, key, versionId, check) => sure("Delete",
-  versionId ? `this version of ${key}` : key,
-  versionId ? h("span", { class: "wrong" }, "This cannot be undone.") : undoNote(bucket),
-  async () => (await check?.(), deleteObjects(bucket, [[key, versionId]])),
-  versionId ? undefined : pageOf("objects", bucket, key.slice(0, key.lastIndexOf("/") + 1)));
+/** @param {string} bucket @param {string} key */
+const folderPage = (bucket, key) => pageOf("objects", bucket, key.slice(0, key.lastIndexOf("/") + 1));
+
+const remove = (bucket, key, check) => sure("Delete", key, undoNote(bucket),
+  async () => (await check?.(), deleteObjects(bucket, [[key]])), folderPage(bucket, key));
+
+// The page @shown stays if it still has something to show. A marker has no lock, and no headers.
+async function removeVersion(bucket, key, id, shown, check, isMarker = false) {
+  const [head, list] = await Promise.all([
+    !isMarker && send("HEAD", pathOf(bucket, key), { query: { versionId: id } }).catch(() => null),
+    may("s3:ListBucketVersions") ? versionsOf(bucket, key).catch(() => []) : []]);
+  const lock = lockOf(head?.headers);
+  const isLast = list.every((node) => text(node, "VersionId") === id);
+
+  if (obstacle(lock)) return ask({ title: "This version cannot be deleted", body: para(obstacle(lock)) });
+  return sure("Delete", `this version of ${key}`,
+    [h("span", { class: "wrong" }, "This cannot be undone."), bypassField(lock, true)],
+    async (form) => (await check(), deleteObjects(bucket, [[key, id]], bypassHeaders(form))),
+    isLast ? folderPage(bucket, key) : pageOf("object", bucket, key, shown !== id && shown));
+}
 
 // ---- parts of the page ----
 
@@ -105,7 +124,8 @@ async function tags(bucket, key, query, check) {
     },
   });
 
-  return panel("Tags", button("Edit tags", edit, "small"),
+  return panel("Tags", may(query.versionId ? "s3:PutObjectVersionTagging" : "s3:PutObjectTagging") &&
+    button("Edit tags", edit, "small"),
     list[0] ? facts(list) : hint("This object has no tags."));
 }
 
@@ -124,10 +144,11 @@ async function afterHold(bucket, key) {
     : "Any erasure or expiry that waits for this hold will then destroy this version for good.";
 }
 
-// Of versions only; whether the bucket has a lock, the server says when asked.
+// Of versions only.
 function lock(bucket, key, { headers }, check) {
   const versionId = headers.get("x-amz-version-id");
-  const put = (what, body) => s3("PUT", bucket, key, { query: { [what]: "", versionId }, body })
+  const put = (what, body, more) =>
+    s3("PUT", bucket, key, { query: { [what]: "", versionId }, body, headers: more })
     .then(() => check().then(changed,
       () => { location.hash = pageOf("object", bucket, key, versionId); }));
   const get = (name) => headers.get(`x-amz-object-lock-${name}`);
@@ -139,16 +160,18 @@ function lock(bucket, key, { headers }, check) {
     title: "Retention", body: [
       field("Protected until", { type: "date", name: "day", required: true,
         value: until.slice(0, 10) }),
-      modeField("mode", get("mode"))],
-    act: ({ day, mode }) => put("retention", xml("Retention", xmlText("Mode", mode),
-      xmlText("RetainUntilDate", until.startsWith(day) ? until : `${day}T00:00:00Z`))),
+      modeField("mode", get("mode")), bypassField(lockOf(headers), false)],
+    act: ({ day, mode, bypass }) => put("retention", xml("Retention", xmlText("Mode", mode),
+      xmlText("RetainUntilDate", until.startsWith(day) ? until : `${day}T00:00:00Z`)), bypassHeaders({ bypass })),
   });
 
-  return versionId && card("Object Lock", facts([["Retention",
+  const [mayRetain, mayHold] = [may("s3:PutObjectRetention"), may("s3:PutObjectLegalHold")];
+
+  return versionId && (until || on || mayRetain || mayHold) && card("Object Lock", facts([["Retention",
     until ? `${time(until)} (${get("mode").toLowerCase()})` : "None"],
     ["Legal hold", on ? "On" : "Off"]]),
-  div("actions", button("Set retention…", retain, "small"),
-    button(on ? "Remove legal hold" : "Set legal hold",
+  div("actions", mayRetain && button("Set retention…", retain, "small"),
+    mayHold && button(on ? "Remove legal hold" : "Set legal hold",
       () => (on ? release() : hold()).catch(told), "small")));
 }
 
@@ -161,25 +184,22 @@ async function versionsOf(bucket, key, after) {
     listedName(n, "Key") === key);
 }
 
-// Takes away all markers that now lie above the newest version. A user who may not delete versions
-// gets a copy of that version instead.
+// A user who may not remove the markers gets a copy of the newest version instead.
 async function undelete(bucket, key) {
-  const list = await versionsOf(bucket, key);
-  const top = list.findIndex((n) => n.localName === "Version");
-  await deleteObjects(bucket, list.slice(0, top < 0 ? undefined : top)
-    .map((n) => [key, text(n, "VersionId")])).then(changed, (error) =>
-    error.code === "AccessDenied" && top > 0 ? restore(bucket, key, text(list[top], "VersionId"))
-      : Promise.reject(error));
+  for await (const [found] of deletedObjects({ bucket, prefix: key }, true)) {
+    if (!found) continue;
+    if (!found.version) throw new Error(`No version of ${key} is left.`);
+    const copy = () => restore(bucket, key, found.version);
+    return !mayRemoveMarkers() ? copy() : removeMarkers(bucket, [found])
+      .then(changed, (error) => error.code === "AccessDenied" ? copy() : Promise.reject(error));
+  }
+  return changed(); // somebody else has restored it
 }
 
-// Unless versioning is enabled, the copy takes the place of the version "null".
 async function restore(bucket, key, id) {
-  const state = await versioningOf(bucket).catch(() => "");
-  const copy = () => s3("PUT", bucket, key, { headers: {
-    "x-amz-copy-source": `${pathOf(bucket, key)}?versionId=${id}` } });
-  return state === "Enabled" ? copy().then(changed) : sure("Restore", `this version of ${key}`,
-    `${state ? "Versioning is suspended, so" : "If versioning is suspended,"} this destroys any ` +
-    "version that was written without versioning, even the current one.", copy);
+  const risk = await riskOfCopy(bucket);
+  const copy = () => copyVersion(bucket, key, id);
+  return risk ? sure("Restore", `this version of ${key}`, risk, copy) : copy().then(changed);
 }
 
 async function versions(bucket, key, shown, after) {
@@ -188,7 +208,7 @@ async function versions(bucket, key, shown, after) {
     versions(bucket, key, shown, text(list.at(-1), "VersionId"))
       .then((more) => older.replaceWith(h("div", {}, more)), told));
 
-  if (after ? !list[0] : list.length < 2 && text(list[0], "VersionId") === "null") return null;
+  if (!list[0] || !after && list.length < 2 && text(list[0], "VersionId") === "null") return null;
   return [!after && h("h2", {}, "Versions"), table("Versions",
     [["Created"], ["Size", "number"], ["State"], ["", "do"]], list.map((node) => {
       const id = text(node, "VersionId");
@@ -202,17 +222,18 @@ async function versions(bucket, key, shown, after) {
         marker ? badge("off", "Delete marker")
           : latest ? badge("good", "Current")
             : id === shown ? badge("warn", "Shown here") : "Old version",
-        [!marker && act("Download", () => download(bucket, key, id)),
-          latest === marker && act("Restore", () => (marker ? undelete(bucket, key)
-            : restore(bucket, key, id)).catch(told)),
-          act("Delete", () => remove(bucket, key, id, () => id === "null" && unchanged(true,
-            versionsOf(bucket, key, after).then((now) => now.some((n) => n.isEqualNode(node))))))],
+        [!marker && may("s3:GetObjectVersion") && act("Download", () => download(bucket, key, id)),
+          latest === marker && (marker ? mayUndelete() : mayCopyVersions()) &&
+            act("Restore", () => (marker ? undelete(bucket, key) : restore(bucket, key, id)).catch(told)),
+          may("s3:DeleteObjectVersion") && act("Delete", () => removeVersion(bucket, key, id, shown,
+            () => id === "null" && unchanged(true, versionsOf(bucket, key, after)
+              .then((now) => now.some((n) => n.isEqualNode(node)))), marker))],
       ];
     })), list.length === 100 && older];
 }
 
-async function place(bucket, key) {
-  const where = await adminMaybe("AdminExplain", "explain", { bucket, key });
+async function place(bucket, key, version) {
+  const where = await adminMaybe("AdminExplain", "explain", { bucket, key, version });
   if (!where) return null; // for those who run the cluster
   const shards = where.chunks.flatMap((c) => c.shards.map((s) => ({ ...s, chunk: c })));
   return card("Storage",
@@ -235,7 +256,7 @@ function unreachable(bucket, key) {
     para("It has “.” or “..” between slashes, which browsers remove. Use the ",
       "command line:"),
     command(`godwit cat ${quoted(`s3://${bucket}/${key}`)}`),
-    button("Delete", () => remove(bucket, key), "danger"));
+    may("s3:DeleteObject") && button("Delete", () => remove(bucket, key), "danger"));
 }
 
 export async function show([bucket, key, versionId], signal) {
@@ -261,15 +282,19 @@ export async function show([bucket, key, versionId], signal) {
     preview(bucket, key, query, bytes, signal).catch((error) => hint(error.message)),
     part(tags(bucket, key, query, check)),
     part(versions(bucket, key, versionId)),
-    part(place(bucket, key)),
+    part(place(bucket, key, versionId)),
   ]);
 
   return { title: name, content: [
     title[0],
     div("head", title[1],
       button("Share", () => share(bucket, key, versionId)),
-      button("Delete", () => remove(bucket, key, versionId, check)),
+      versionId ? may("s3:DeleteObjectVersion") && !obstacle(lockOf(head.headers)) &&
+        button("Delete this version", () => removeVersion(bucket, key, versionId, versionId, check))
+        : may("s3:DeleteObject") && button("Delete", () => remove(bucket, key, check)),
       button("Download", () => download(bucket, key, versionId), "primary")),
+    versionId && hint(`This is the version of ${time(head.headers.get("last-modified"))}. `,
+      h("a", { href: pageOf("object", bucket, key) }, "Show the current object")),
     div("two-thirds",
       div("stack", card("Preview", inside), older, where),
       div("stack", details(head), tagged, lock(bucket, key, head, check))),

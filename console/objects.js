@@ -1,19 +1,19 @@
 // The objects of a bucket, or its deleted objects, folder by folder.
 
-import { deleteObjects, isReachable, s3 } from "./api.js";
+import { deleteObjects, isReachable, may, s3 } from "./api.js";
 import { downloadArchive } from "./archive.js";
 import { tabs } from "./buckets.js";
 import { ask, button, caution, changed, choice, crumbs, div, empty, field, h, hint, icon, pageOf,
   para, say, table, told } from "./dom.js";
 import { size, some, time } from "./format.js";
 import { list, newestPage, pages, SEARCHES, sorted } from "./listing.js";
+import { mayRemoveMarkers, mayUndelete, riskOfCopy, undeleteAll } from "./undelete.js";
 import { firstNames, undoNote } from "./undo.js";
 import { agreed, dropped, upload } from "./upload.js";
 
 /** @typedef {import("./listing.js").Place} Place @typedef {import("./listing.js").Page} Page */
 
 const TYPING_MS = 200; // a search waits this long for the next letter
-const DELETE_MAX = 1000; // keys in one request
 const BY_NAME = "name ascending"; // as S3 lists
 const ORDERS = [[BY_NAME, "By name"], ["name descending", "By name, reversed"],
   ["size descending", "Largest first"], ["size ascending", "Smallest first"],
@@ -81,30 +81,51 @@ async function deleteAll(bucket, folders, keys, tell, signal) {
   for (const prefix of folders) {
     for await (const page of pages({ bucket, prefix })) await remove(page.map((o) => o.key));
   }
-  for (let i = 0; i < keys.length; i += DELETE_MAX) await remove(keys.slice(i, i + DELETE_MAX));
+  await remove(keys);
 }
 
-/** @param {string} bucket @param {string[]} folders @param {string[]} keys */
-async function remove(bucket, folders, keys) {
+/**
+ * Asks before it deletes or restores a selection. Cancel also stops work that has begun.
+ * @param {"Delete" | "Restore"} verb @param {string[]} folders @param {string[]} keys
+ * @param {unknown[]} body
+ * @param {(what: string, tell: (done: number) => void, signal: AbortSignal) => Promise<string>} work
+ *   returns what to say at its end
+ */
+async function inBulk(verb, folders, keys, body, work) {
   const what = [folders.length > 0 && some(folders.length, "folder"),
     keys.length > 0 && some(keys.length, "object")].filter(Boolean).join(" and ");
   const progress = h("p", { class: "hint", role: "status" });
   const stop = new AbortController();
+  const past = `${verb.toLowerCase()}d`;
   let running;
 
-  const done = await ask({ title: `Delete ${what}?`, verb: "Delete", danger: true,
-    body: [folders.length > 0 &&
-      caution("Everything in a folder is deleted, too."),
-    para(undoNote(bucket)), firstNames([...folders, ...keys]), progress],
-    act: () => running = deleteAll(bucket, folders, keys, (n) => {
-      progress.textContent = `${some(n, "object")} deleted so far.`;
+  const done = await ask({ title: `${verb} ${what}?`, verb, danger: verb === "Delete",
+    body: [body, firstNames([...folders, ...keys]), progress],
+    act: () => running = work(what, (n) => {
+      progress.textContent = `${some(n, "object")} ${past} so far.`;
     }, stop.signal) });
-  stop.abort(); // Cancel also stops a deletion that has begun
+  stop.abort();
   if (!running) return;
   await running.catch(() => {}); // the dialog has shown the error
-  say(done ? `Deleted ${what}.` : "The deletion was stopped. Some objects may be gone.");
+  say(done ?? `This was stopped. Some objects may have been ${past}.`);
   changed();
 }
+
+/** @param {string} bucket @param {string[]} folders @param {string[]} keys */
+const remove = (bucket, folders, keys) => inBulk("Delete", folders, keys,
+  [folders.length > 0 && caution("Everything in a folder is deleted, too."), para(undoNote(bucket))],
+  (what, ...more) => deleteAll(bucket, folders, keys, ...more).then(() => `Deleted ${what}.`));
+
+/** @param {string} bucket @param {string[]} folders @param {string[]} keys */
+const restore = async (bucket, folders, keys) => inBulk("Restore", folders, keys,
+  [folders.length > 0 && caution("Every deleted object in a folder comes back, whenever it was deleted."),
+    para(mayRemoveMarkers() ? "Each object comes back as it was when it was deleted."
+      : `You may not remove delete markers, so a copy of each object is stored. ${await riskOfCopy(bucket)}`)],
+  async (_, ...more) => {
+    const { restored, gone } = await undeleteAll(bucket, folders, keys, ...more);
+    return `Restored ${some(restored, "object")}.${
+      gone > 0 ? ` Of ${some(gone, "other")}, no version is left.` : ""}`;
+  });
 
 // ---- parts of the page ----
 
@@ -129,7 +150,7 @@ function sortable(order, title, kind) {
  * @param {Set<unknown>} selected outlives the table when more rows are loaded
  * @param {HTMLSelectElement} order
  */
-function listing({ bucket, prefix, deleted }, { folders, objects }, selected, order) {
+function listing({ bucket, prefix, deleted }, { folders, objects, unsearched }, selected, order) {
   const box = (row) => h("input", { type: "checkbox", checked: selected.has(row),
     "aria-label": `Select ${row.key ?? row}`, onchange: update });
   const boxes = new Map([...folders, ...objects].map((row) => [row, box(row)]));
@@ -139,14 +160,18 @@ function listing({ bucket, prefix, deleted }, { folders, objects }, selected, or
     update();
   } });
   const label = h("span", {});
-  const actions = [
-    button("Download as ZIP", () => downloadArchive(bucket, prefix, chosen(folders),
-      chosen(objects)), "small"),
-    button("Delete", () => remove(bucket, chosen(folders), chosen(objects).map((o) => o.key)),
-      "small")];
-  const pick = (row) => deleted ? [] : [boxes.get(row)];
+  // A search finds a folder together with what is in it, which must not be treated twice.
+  const loose = (inside) => chosen(objects).map((o) => o.key)
+    .filter((key) => !inside.some((folder) => key.startsWith(folder)));
+  const bulk = (label, run) =>
+    button(label, () => run(bucket, chosen(folders), loose(chosen(folders))), "small");
+  const actions = (deleted ? [mayUndelete() && bulk("Restore", restore)] : [
+    may("s3:GetObject") && button("Download as ZIP", () => downloadArchive(bucket, prefix,
+      chosen(folders), chosen(objects)), "small"),
+    may("s3:DeleteObject") && bulk("Delete", remove)]).filter(Boolean);
+  const picked = (cell) => actions.length > 0 ? [cell] : [];
   const link = (href, kind, key) => h("a", { class: "main", href }, icon(kind),
-    key.slice(prefix.length));
+    key.slice(prefix.length) || "(the folder itself)");
 
   function update() {
     boxes.forEach((one, row) => selected[one.checked ? "add" : "delete"](row));
@@ -157,18 +182,14 @@ function listing({ bucket, prefix, deleted }, { folders, objects }, selected, or
     actions.forEach((action) => { action.disabled = count === 0; });
   }
   update();
-  return [!deleted && div("selection",
-    h("label", { class: "check" }, every, label), actions),
-  table("Objects", deleted ? [["Name"], ["Deleted", "side"]]
-    : [["Select", "pick"], sortable(order, "Name"), sortable(order, "Size", "number"),
-      sortable(order, "Modified", "side")], [
-    ...folders.map((folder) => [...pick(folder),
-      link(pageOf(deleted ? "deleted" : "objects", bucket, folder), "folder", folder),
-      ...deleted ? [""] : ["", ""]]),
-    ...objects.map((o) => [...pick(o), o.key.endsWith("/") && o.size === 0 && !deleted
-      ? link(pageOf("objects", bucket, o.key), "folder", o.key)
-      : link(pageOf("object", bucket, o.key), typeOf(o.key), o.key),
-    ...deleted ? [] : [size(o.size)], time(o.modified)])])].filter(Boolean);
+  return [...picked(div("selection", h("label", { class: "check" }, every, label), actions)),
+    table("Objects", [...picked(["Select", "pick"]), ...deleted ? [["Name"], ["Deleted", "side"]]
+      : [sortable(order, "Name"), sortable(order, "Size", "number"), sortable(order, "Modified", "side")]], [
+      ...folders.map((folder) => [...picked(boxes.get(folder)),
+        link(pageOf(deleted ? "deleted" : "objects", bucket, folder), "folder", folder),
+        ...deleted ? [unsearched.includes(folder) && "Open it to search it"] : ["", ""]]),
+      ...objects.map((o) => [...picked(boxes.get(o)), link(pageOf("object", bucket, o.key), typeOf(o.key), o.key),
+        ...deleted ? [] : [size(o.size)], time(o.modified)])])];
 }
 
 /** @param {Place} place */
@@ -212,7 +233,7 @@ const nothing = ({ prefix, deleted }, words, { next, note }) => next || note
     : deleted ? empty("No deleted objects", para(
       "If the bucket has versioning, deleted objects appear here and can be restored."))
       : empty(prefix ? "This folder is empty" : "No objects yet",
-        para("Drop files or folders here to upload them."));
+        may("s3:PutObject") && para("Drop files or folders here to upload them."));
 
 // ---- the page ----
 
@@ -232,6 +253,18 @@ async function reader(place, order, search, words) {
   return (_, after) => pageAt(after);
 }
 
+/**
+ * The rows of a page. A search finds the marker of a folder, which stands for the whole folder.
+ * But an expression says nothing about what is in that folder, so it finds none.
+ * @param {Place} place @param {Page} page @param {boolean} byExpression
+ */
+function rowsOf({ prefix, deleted }, { folders, objects, unsearched = [] }, byExpression) {
+  const isMarker = (o) => o.key.endsWith("/") && o.size === 0 && o.key !== prefix;
+  return { unsearched,
+    folders: [...folders, ...byExpression ? [] : objects.filter(isMarker).map((o) => o.key)],
+    objects: objects.filter((o) => !isMarker(o) && (deleted || o.key !== prefix)) };
+}
+
 export const showDeleted = (place, signal) => show(place, signal, true);
 
 export async function show([bucket, prefix = ""], signal, deleted = false) {
@@ -247,10 +280,11 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
     h("option", { value: "newest" }, "Newest first")));
   const note = h("p", { class: "warn", role: "status" });
   const selected = new Set();
+  const uploads = !deleted && may("s3:PutObject");
   let shown, readMore, timer, words = "", asked = new AbortController();
 
   async function look(after) {
-    clearTimeout(timer);
+    if (!after) clearTimeout(timer);
     asked.abort();
     const mine = asked = new AbortController();
     const at = { ...place, signal: AbortSignal.any([signal, mine.signal]) };
@@ -261,9 +295,11 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
     if (mine !== asked) return;
     readMore = read;
     note.textContent = page.note ?? "";
-    const objects = page.objects.filter((o) => o.key !== prefix); // not the folder itself
-    shown = after ? { folders: [...shown.folders, ...page.folders],
-      objects: [...shown.objects, ...objects] } : { folders: page.folders, objects };
+    const rows = rowsOf(place, page, words !== "" && mode.value === "expression");
+    // Most versions are no deleted objects, so the search for those goes on until it finds one.
+    const goesOn = deleted && page.next && rows.folders.length + rows.objects.length === 0;
+    if (after) Object.keys(rows).forEach((list) => shown[list].push(...rows[list]));
+    else shown = rows;
     if (!after) selected.clear();
     const count = shown.folders.length + shown.objects.length;
     const byTitle = document.activeElement.matches("th button");
@@ -271,7 +307,9 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
       : [nothing(place, words, page)]);
     if (byTitle) body.querySelector("[aria-sort] button")?.focus();
     more.replaceChildren(hint(count > 0 && some(count, "item"), count > 0 && page.next && " so far"),
-      page.next ? button(words ? "Search further" : "Show more", () => again(page.next)) : "");
+      goesOn ? hint("Searching…")
+        : page.next ? button(words ? "Search further" : "Show more", () => again(page.next)) : "");
+    if (goesOn) again(page.next);
   }
   const again = (after) => look(after).catch((error) => {
     if (error.name === "AbortError") return;
@@ -294,9 +332,9 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
   await look().catch((error) => {
     if (error.code !== "AccessDenied" || deleted) throw error;
     body.append(empty("You do not have permission to list these objects",
-      para("If you may upload, drop files or folders here.")));
+      uploads && para("Drop files or folders here to upload them.")));
   });
-  const tools = !deleted && uploadButtons(place);
+  const tools = uploads && uploadButtons(place);
 
   return {
     title: prefix ? `${bucket}/${prefix}` : bucket,
@@ -304,6 +342,6 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
       h("h1", {}, deleted && "Deleted in ", prefix.split("/").at(-2) || "(no name)"), tools)]
       : tabs(bucket, deleted ? "Deleted" : "Objects", tools),
     div("search wide", mode, find, !deleted && order), note,
-    deleted ? h("div", {}, body, more) : dropZone(place, body, more)],
+    uploads ? dropZone(place, body, more) : h("div", {}, body, more)],
   };
 }

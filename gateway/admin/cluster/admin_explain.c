@@ -10,6 +10,7 @@
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "object/object_explain.h"
+#include "store/documents/version_id.h"
 #include "store/store.h"
 
 #define CHUNKS_MAX 64 /* of the object that are told about */
@@ -166,6 +167,28 @@ static const char *kept_where(const struct meta_object *o)
                                                            : "catalogue";
 }
 
+static int find_version(struct request *r, struct meta_object *o,
+                        struct err *err)
+{
+    struct meta *m = r->store->meta;
+    const char *bucket = admin_param(r, "bucket"), *key = admin_param(r, "key");
+    const char *id = admin_param(r, "version"), *why;
+    uint64_t which;
+
+    if (id == nullptr) {
+        return meta_object_get(m, bucket, key, true, o, err);
+    }
+    if (!version_id_parse(id, &which, &why)) {
+        return err_set(err, ERR_BAD_INPUT, "version: %s", why);
+    }
+    const int rc = meta_version_get(m, bucket, key, which, true, o, err);
+
+    if (rc == 0 && o->is_marker) {
+        return err_set(err, ERR_BAD_INPUT, "version: is a delete marker");
+    }
+    return rc;
+}
+
 int admin_explain(struct request *r, struct err *err)
 {
     struct store *store = r->store;
@@ -175,9 +198,8 @@ int admin_explain(struct request *r, struct err *err)
     struct explain x = {.r = r, .away.out = &away};
     struct json_writer *w = r->json;
     struct meta_object o = {0};
-    int rc;
+    int rc = find_version(r, &o, err);
 
-    rc = meta_object_get(store->meta, bucket, key, true, &o, err);
     if (rc == 0 && store->cluster != NULL) {
         rc = cluster_follow_now(store->cluster, err);
     }

@@ -10,7 +10,8 @@ constexpr uint64_t USES_MAX = 1000;
 ADMIN_INPUTS(AdminExplain,
     PARAMS(
         IN_REQUIRED("bucket", ""),
-        IN_REQUIRED("key", "")));
+        IN_REQUIRED("key", ""),
+        IN_TEXT("version", "Its id; without it, the current version")));
 
 static const struct admin_input of_lost[] = {
     IN_REQUIRED("bucket", ""),

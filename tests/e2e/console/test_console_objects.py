@@ -148,7 +148,6 @@ def test_what_was_deleted_comes_back_and_so_does_an_older_version(page, store):
     page.sees("first", "pre")
     assert s3.get_object(Bucket="kept2", Key="a/b c.txt")["Metadata"] == {"by": "Ada"}
     page.go("#/deleted/kept2")
-    page.press("a/")
     page.sees("No deleted objects")
 
 
@@ -460,4 +459,4 @@ def test_a_folder_that_a_search_has_found_is_archived_with_its_objects(page, sto
     page.find("input[type=search]").send_keys("t")
     page.sees("trip/a")
     page.press("Select trip/", "input")
-    assert zipfile.ZipFile(downloaded(page, "Download as ZIP", tmp_path / "sought.zip")).namelist() == ["trip/", "trip/a"]
+    assert zipfile.ZipFile(downloaded(page, "Download as ZIP", tmp_path / "trip.zip")).namelist() == ["trip/", "trip/a"]

@@ -189,12 +189,13 @@ CHANGES = {
     "keys": ("key-rm key-add key-expiring key-rotate", 1),
     "link": ("link-add+link-narrow link-check", 2),
     "notify": ("", 1),
-    "object": ("object-rm", 9),
+    "object": ("object-rm", 8),
     "objects": ("folder-rm", 4),
     "recordings": ("", 1),  # test_console_recordings.py compares it
     "replication": ("remote-rm link-rm remote-add+remote-narrow", 0),
     "rules": ("", 4),
     "servers": ("drive-drain+server-drain drive-resume+server-resume drive-rm+server-rm token-add token-rm", 4),
+    "undelete": ("", 2),
     "upload": ("", 7),
     "users": ("user-rm user-add+tenant-add user-policy user-detach", 2),
 }
