@@ -154,43 +154,10 @@ static int take_privacy(struct work *w, struct bucket *b, bool adds)
     return rc;
 }
 
-/* A site group that shares the rules would take any third value for a new
- * change, so they come whole, with their item. */
-static int take_shared_rules(struct work *w, struct bucket *b)
-{
-    [[gnu::cleanup(values_free)]] struct values v = {};
-    struct query q =
-        sql_open(b->other, w->err,
-                 SQL("SELECT stamp, value, number, seen FROM site_item"
-                     " WHERE name = 'rules\n' || ?1",
-                     TEXT(b->step.c->bucket)));
-
-    if (!query_next(&q)) {
-        return query_close(&q);
-    }
-    q.status = values_read(b, META_CONFIG_STORE_POLICY, &v);
-    if (q.status == 0 && strcmp(text_of(&v.then), text_of(&v.now)) != 0) {
-        q.status = set_rules(b, &v.now);
-    }
-    if (q.status == 0 && b->step.status == 0) {
-        q.status = step_run(
-            &b->step,
-            SQL("INSERT OR REPLACE INTO site_item (name, stamp, value, number,"
-                " seen, trouble) VALUES ('rules\n' || ?1, ?2, ?3, ?4, ?5, '')",
-                TEXT(b->step.c->bucket), U64(column_u64(q.row, 0)),
-                BLOB(column_bytes(q.row, 1)), U64(column_u64(q.row, 2)),
-                U64(column_u64(q.row, 3))));
-    }
-    return query_close(&q);
-}
-
 static int take_access(struct work *w, struct bucket *b)
 {
-    int rc = take_settings(b);
+    const int rc = take_settings(b);
 
-    if (rc == 0 && w->is_site) {
-        rc = take_shared_rules(w, b);
-    }
     return rc == 0 ? take_privacy(w, b, false) : rc;
 }
 
@@ -260,10 +227,6 @@ static int settle(struct work *w, struct bucket *b, uint64_t created_ms)
         }
     }
     b->other_id = 0;
-    if (w->is_site) { /* the group's items say that it has no settings */
-        tally_add(&w->closed, name_of(b));
-        return take_settings(b);
-    }
     return make_private(w, b, false);
 }
 

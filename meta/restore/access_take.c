@@ -241,6 +241,29 @@ static int read_membership(const struct pair *p, struct meta_db *db,
     "'setting', 'rules', 'sharing', 'replaced') OR name GLOB "      \
     "'setting\n*\n[3-6]'"
 
+/* The source's items do not describe the settings of a bucket that only one of
+ * the two catalogues has. The group would take the difference for a new change,
+ * but without an item its own value wins. The high half of "seen" is 0 if a
+ * site lacks the bucket. */
+static int forget_foreign_settings(struct pair *p)
+{
+#define DELETE_SETTINGS \
+    "DELETE FROM site_item AS s WHERE name GLOB 'setting\n*\n[3-6]' AND "
+    const int rc = sql_run(
+        &p->made.db, p->err,
+        SQL(DELETE_SETTINGS
+            "NOT EXISTS (SELECT 1 FROM site_item b WHERE b.seen >> 32 <> 0 AND"
+            " b.name = 'bucket' || substr(s.name, 8, length(s.name) - 9))"));
+
+    if (rc != 0) {
+        return rc;
+    }
+    return join(p,
+                "SELECT 0, 'setting' || substr(name, 7) FROM site_item"
+                " WHERE name GLOB 'bucket\n*' AND seen >> 32 = 0",
+                DELETE_SETTINGS "name > ?1 || '\n' AND name < ?1 || char(11)");
+}
+
 /* Sets *@is_site if both catalogues are the same site of one group. Otherwise
  * the new one belongs to no group, and admits no site. */
 static int take_membership(struct pair *p, bool *is_site)
@@ -253,8 +276,9 @@ static int take_membership(struct pair *p, bool *is_site)
     }
     *is_site = then[0] != '\0' && strcmp(then, now) == 0;
     if (*is_site) {
-        return survivor_copy(&p->source, &p->made, "site_item",
-                             IS_ITEM_OF_ACCESS, p->err);
+        rc = survivor_copy(&p->source, &p->made, "site_item", IS_ITEM_OF_ACCESS,
+                           p->err);
+        return rc == 0 ? forget_foreign_settings(p) : rc;
     }
     rc = sql_run(&p->made.db, p->err,
                  SQL("UPDATE site_item SET value = x'', seen = 0,"

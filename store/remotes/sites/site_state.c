@@ -429,6 +429,28 @@ static void compare_new(const struct site_state *s,
     }
 }
 
+/* The group has deleted this setting with its bucket. A site that keeps the
+ * bucket for its objects must keep their protection too. */
+static bool ends_with_bucket(const struct site_state *s,
+                             const struct site_item *item)
+{
+    const enum site_kind kind = site_kind_of(item->name);
+    struct site_fields name;
+
+    if ((kind != SITE_SETTING && kind != SITE_RULES) || site_exists(item) ||
+        site_find(&s->present, item->name) == nullptr) {
+        return false;
+    }
+    site_split_name(item->name, &name);
+    char *id = mem_printf("%s\n%s", name.at[0], name.at[1]);
+    const struct site_item *bucket =
+        site_find_note(&s->stored, SITE_BUCKET, id);
+
+    free(id);
+    site_fields_free(&name);
+    return bucket != nullptr && !site_exists(bucket);
+}
+
 static bool is_compared(const struct site_state *s,
                         const struct site_item *item)
 {
@@ -443,7 +465,8 @@ void site_compare(const struct site_state *s, uint64_t now_ms,
 {
     site_ledger_news(&s->present, &s->stored, record);
     for (size_t i = 0; i < s->stored.count; i++) {
-        if (is_compared(s, &s->stored.list[i])) {
+        if (is_compared(s, &s->stored.list[i]) &&
+            !ends_with_bucket(s, &s->stored.list[i])) {
             compare_stored(s, &s->stored.list[i], now_ms, record, wanted);
         }
     }
