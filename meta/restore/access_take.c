@@ -24,9 +24,10 @@
 #include "meta/tables/users/revocation.h"
 
 static const char *const tables[] = {
-    "account",      "account_terms", "user",      "user_group",
-    "group_member", "access_key",    "key_terms", "revocation",
-    "device",       "device_group",  "token"};
+    "account",      "account_terms", "user",          "user_group",
+    "group_member", "access_key",    "key_terms",     "revocation",
+    "device",       "device_group",  "device_report", "device_claim",
+    "token"};
 constexpr size_t TABLES = sizeof tables / sizeof tables[0];
 
 /* The first partitions of the source and of the new catalogue. */
@@ -50,9 +51,9 @@ static bool is_table_readable(struct survivor *s, const char *table)
 bool access_is_readable(struct survivor *s)
 {
     static const char *const others[] = {
-        "bucket",      "bucket_config", "master_key",   "site_item",
-        "remote",      "remote_ca",     "event_target", "event_users",
-        "audit_state", "follow",        "server",       "server_key"};
+        "bucket",    "bucket_config", "master_key",  "site_item",   "remote",
+        "remote_ca", "event_target",  "event_users", "audit_state", "follow",
+        "server",    "server_key",    "device_kept"};
     bool readable = true;
 
     for (size_t i = 0; i < TABLES; i++) {
@@ -381,6 +382,19 @@ static int take_server_keys(struct pair *p)
     return rc;
 }
 
+/* Receipts name the devices that hold recordings. The erasures that a device
+ * has confirmed stay those of the backup, because the others are repeated. */
+static int take_holdings(struct pair *p)
+{
+#define HOLDINGS \
+    "reported, objects, refused, refused_at, damaged, damaged_at, holdings"
+    return join(p, "SELECT 0, number, changed, " HOLDINGS " FROM device_kept",
+                "INSERT INTO device_kept (number, changed, " HOLDINGS
+                ") VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)"
+                " ON CONFLICT DO UPDATE SET (" HOLDINGS
+                ") = (?3, ?4, ?5, ?6, ?7, ?8, ?9)");
+}
+
 static int take_tables(struct pair *p)
 {
     int rc = end_enrolments(p);
@@ -388,9 +402,10 @@ static int take_tables(struct pair *p)
     for (size_t i = 0; i < TABLES && rc == 0; i++) {
         rc = survivor_copy(&p->source, &p->made, tables[i], "true", p->err);
     }
-    if (rc == 0) {
-        rc = take_server_keys(p);
+    if (rc != 0 || (rc = take_holdings(p)) != 0) {
+        return rc;
     }
+    rc = take_server_keys(p);
     return rc == 0 ? take_columns(p) : rc;
 }
 

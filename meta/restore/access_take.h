@@ -1,8 +1,8 @@
 /* access_take.h: gives a restored catalogue the access of its source
  * (access_source.h).
  *
- * Users, keys, groups, providers, sign-outs, devices, codes and tokens are
- * whole tables, and are copied as such. access_buckets.h and
+ * Users, keys, groups, providers, sign-outs, devices with their reports, codes
+ * and tokens are whole tables, and are copied as such. access_buckets.h and
  * access_outlets.h have the rest.
  *
  * Threads: one.

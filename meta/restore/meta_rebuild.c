@@ -737,7 +737,7 @@ static int build(struct meta_rebuild *r, struct making *m, struct err *err)
     s.partitions = r->partitions;
     m->undone =
         (struct undone){.span = r->readings_span, .as_of_ms = r->made_ms};
-    if (rc == 0) {
+    if (rc == 0 && (rc = undone_begin(&m->undone, m->dir, err)) == 0) {
         rc = review(r, m, &s, err);
     }
     CHECK(rc != 0 || !r->dry_run);

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/units.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
@@ -106,21 +108,17 @@ int undone_add(struct undone *u, struct meta_db *old, struct meta_db *made,
     "SELECT max((SELECT ifnull(max(modified), 0) FROM version), (SELECT " \
     "ifnull(max(seen), 0) FROM device_report))"
 
-void undone_narrow(struct undone *u, struct meta_db *old)
+/* Replaces the estimate by that from the reports in @db, which has the
+ * deliveries up to @as_of_ms. */
+static int estimate(struct undone *u, struct meta_db *db, uint64_t as_of_ms,
+                    struct err *err)
 {
-    struct undone rest = {0};
-    struct query q;
-
-    if (sql_number(old, NULL, &rest.as_of_ms, SQL(LAST_ACTIVITY)) != 0 ||
-        rest.as_of_ms > clock_real_ms() ||
-        rest.as_of_ms <= (u->rest != NULL ? u->rest : u)->as_of_ms) {
-        return;
-    }
-    rest.made_ms = clock_real_ms();
-    q = sql_open(
-        old, NULL,
+    struct undone rest = {.as_of_ms = as_of_ms, .made_ms = clock_real_ms()};
+    struct query q = sql_open(
+        db, err,
         SQL("SELECT * FROM (" SQL_UNDONE_ESTIMATE ") WHERE place NOT NULL",
             U64(rest.as_of_ms), U64(rest.made_ms)));
+
     while (query_next(&q)) {
         add(&rest,
             (struct undone_row){meta_column_text(q.row, 0),
@@ -128,13 +126,38 @@ void undone_narrow(struct undone *u, struct meta_db *old)
     }
     if (query_close(&q) != 0) {
         undone_free(&rest);
-        return;
+        return q.status;
     }
     if (u->rest == NULL) {
         u->rest = mem_alloc(sizeof rest);
     }
     undone_free(u->rest);
     *u->rest = rest;
+    return 0;
+}
+
+int undone_begin(struct undone *u, const char *made, struct err *err)
+{
+    struct survivor first;
+    int rc = survivor_open_in(&first, made, 0, err);
+
+    if (rc == 0) {
+        rc = estimate(u, &first.db, u->as_of_ms, err);
+        survivor_close(&first);
+    }
+    return rc;
+}
+
+void undone_narrow(struct undone *u, struct meta_db *old)
+{
+    uint64_t last_ms = 0;
+
+    CHECK(u->rest != nullptr);
+    /* After a failure, the wider estimate stays. */
+    if (sql_number(old, nullptr, &last_ms, SQL(LAST_ACTIVITY)) == 0 &&
+        last_ms <= clock_real_ms() && last_ms > u->rest->as_of_ms) {
+        estimate(u, old, last_ms, nullptr);
+    }
 }
 
 /* Each period ends @later_ms later. */
@@ -161,13 +184,8 @@ int undone_record(const struct undone *u, struct meta_db *db, uint64_t now_ms,
     if (rc != 0 || !u->incomplete) {
         return rc;
     }
-    if (u->rest != NULL && now_ms >= u->rest->made_ms) {
-        return record_rows(u->rest, db, now_ms - u->rest->made_ms, err);
-    }
-    return sql_run(db, err,
-                   SQL("INSERT OR IGNORE INTO undone (place, low, "
-                       "high) " SQL_UNDONE_ESTIMATE,
-                       U64(u->as_of_ms), U64(now_ms)));
+    const uint64_t made_ms = u->rest->made_ms;
+    return record_rows(u->rest, db, larger_u64(now_ms, made_ms) - made_ms, err);
 }
 
 void undone_free(struct undone *u)

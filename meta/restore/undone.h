@@ -18,10 +18,14 @@ struct undone {
     bool incomplete;   /* more may be lost than the survivors have shown */
     struct undone_row *rows;
     size_t count;
-    struct undone *rest; /* the estimate from the latest survivor, or NULL */
+    struct undone *rest; /* the estimate of what no survivor has shown */
     uint64_t made_ms;    /* when such an estimate was made */
 };
 
+/* Makes the first estimate from the new catalogue in the folder @made. Call it
+ * first, while that still has its own devices and their reports. */
+[[nodiscard]] int undone_begin(struct undone *u, const char *made,
+                               struct err *err);
 /* Adds the readings that a partition of @old has, and that of @made lacks.
  * Unless @old @continues @made, its older versions may just be deleted. */
 int undone_add(struct undone *u, struct meta_db *old, struct meta_db *made,
