@@ -258,7 +258,14 @@ static int take_addresses(struct work *w)
          " WHERE name IN (SELECT name" MOVED ")"},
         {"SELECT 0, name, url, secret FROM event_target",
          "UPDATE event_target SET url = ?2, secret = ?3 WHERE name = ?1 AND "
-         "url <> ?2"}};
+         "url <> ?2"},
+        /* The later continuous backup runs, unless its remote is lost. */
+        {"SELECT 0, remote FROM follow WHERE remote <> ''",
+         "UPDATE follow SET remote = '', author = x''"
+         " WHERE ?1 IN (SELECT name FROM remote)"},
+        {"SELECT 0, url, path, remote, author, since FROM follow",
+         "UPDATE follow SET remote = ?3, author = ?4, since = ?5 WHERE url = ?1"
+         " AND path = ?2 AND ?3 IN (SELECT name FROM remote)"}};
     int rc = 0;
 
     for (size_t i = 0; i < sizeof steps / sizeof steps[0] && rc == 0; i++) {

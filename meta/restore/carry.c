@@ -8,6 +8,7 @@
 #include "meta/read/meta_internal.h"
 #include "meta/tables/buckets/command_record.h"
 #include "meta/tables/erasures/ledger_id.h"
+#include "meta/tables/moves/meta_move.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "meta/tables/replication/destinations.h"
 #include "policy/kept_locks.h"
@@ -328,6 +329,31 @@ static int carry_destinations_of(struct meta_db *later, struct meta_db *made,
     return rc;
 }
 
+/* These two are only records. access_outlets.h decides which continuous backup
+ * runs. */
+static int carry_copies(struct survivor *later, struct survivor *made,
+                        struct err *err)
+{
+    static_assert(META_RECORD_MOVED == 102 && META_MOVE_UNDONE == 3);
+    const int rc = survivor_join(
+        &later->db,
+        "SELECT 0, url, path, since, copied, wiped, whole FROM follow",
+        &made->db,
+        "INSERT OR IGNORE INTO follow VALUES (?1, ?2, '', x'', ?3, ?4, ?5, ?6)",
+        nullptr, nullptr, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    return survivor_join(&later->db,
+                         "SELECT 0, id, name FROM bucket JOIN bucket_config"
+                         " ON bucket = id WHERE kind = 102",
+                         &made->db,
+                         "INSERT OR IGNORE INTO bucket_config SELECT id, 102,"
+                         " x'03' FROM bucket WHERE id = ?1 AND name = ?2",
+                         nullptr, nullptr, err);
+}
+
 int carry_destinations(struct survivor *later, struct survivor *made,
                        struct err *err)
 {
@@ -340,7 +366,7 @@ int carry_destinations(struct survivor *later, struct survivor *made,
     while (query_next(&q)) {
         q.status = carry_destinations_of(&later->db, &made->db, q.row, err);
     }
-    return query_close(&q);
+    return query_close(&q) == 0 ? carry_copies(later, made, err) : q.status;
 }
 
 int carry_master_keys(struct survivor *later, struct survivor *made,

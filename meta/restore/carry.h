@@ -34,8 +34,8 @@ int carry_founding(struct survivor *later, struct survivor *made,
  * that later versions can be read. Sets *@moved if it differs otherwise. */
 int carry_layout(struct survivor *later, struct survivor *made, bool *moved,
                  struct err *err);
-/* Adds the destinations to which buckets have replicated since, because
- * receipts must name them. */
+/* Adds the other stores that have copies since, because receipts must name
+ * them: those of links, of continuous backups and of migrations. */
 int carry_destinations(struct survivor *later, struct survivor *made,
                        struct err *err);
 /* Adds the new master keys. Sets *@lacking if another root key wraps them, or

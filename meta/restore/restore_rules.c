@@ -24,8 +24,9 @@ static const struct restore_rule rules[CHANGE_KINDS] = {
          {KEPT, KEPT, KEPT, UNDONE}},
     [CHANGE_MASTER_KEY] = {"New master keys, and rotations of the root key",
                            {KEPT, KEPT, KEPT, UNDONE}},
-    [CHANGE_DESTINATION] = {"The record of the stores to which a bucket has "
-                            "replicated, which the receipts of erasures need",
+    [CHANGE_DESTINATION] = {"The record of the other stores that have copies "
+                            "from a link, a migration or a continuous backup, "
+                            "which the receipts of erasures need",
                             {KEPT, KEPT, KEPT, UNDONE}},
     [CHANGE_REVOCATION] =
         {"Removals of users, groups, memberships and access keys",

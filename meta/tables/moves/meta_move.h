@@ -51,4 +51,16 @@ int meta_migration_set(struct meta *m, const char *remote, const char *url,
                        enum meta_migration_stage stage, uint64_t time_ms,
                        struct err *err);
 
+/* A restore to a time before a bucket's migration leaves this value in its
+ * record META_RECORD_MOVED, because the old store still has copies. */
+constexpr uint8_t META_MOVE_UNDONE = 3;
+
+/* Returns true if that @record says that the bucket has its migration's work.
+ */
+[[nodiscard]] static inline bool meta_move_stands(const uint8_t *record,
+                                                  size_t len)
+{
+    return len > 0 && record[0] != META_MOVE_UNDONE;
+}
+
 #endif

@@ -75,7 +75,9 @@ int migration_describe(struct store *store, const char *remote,
     json_write_array(w, "ended");
     rc = meta_records(store->meta, META_RECORD_MOVED, &moved, &count, err);
     for (size_t i = 0; rc == 0 && i < count; i++) {
-        rc = put_if_ended(store, moved[i].bucket, w, err);
+        if (meta_move_stands(moved[i].value, moved[i].len)) {
+            rc = put_if_ended(store, moved[i].bucket, w, err);
+        }
     }
     json_write_end(w);
     meta_records_free(moved, count);

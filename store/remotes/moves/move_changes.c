@@ -9,6 +9,7 @@
 #include "meta/propose.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/meta_record.h"
+#include "meta/tables/moves/meta_move.h"
 #include "store/identity/access.h"
 #include "store/remotes/moves/move.h"
 #include "store/remotes/moves/move_digest.h"
@@ -254,7 +255,7 @@ static bool is_moved(struct store *store, const char *bucket)
     bool is;
 
     meta_record_get(store->meta, bucket, META_RECORD_MOVED, &moved, NULL);
-    is = moved.len > 0;
+    is = meta_move_stands(moved.data, moved.len);
     buf_free(&moved);
     return is;
 }

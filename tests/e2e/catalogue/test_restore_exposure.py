@@ -13,6 +13,7 @@ import urllib3
 from rig.access.revoking import add_user, answer, iam, keys_of
 from rig.remotes.link_ends import Ends, restore
 from rig.server import run_godwit
+from rig.storage.following import await_copy
 
 HELD = "ServiceUnavailable"
 
@@ -255,3 +256,18 @@ def test_the_audit_settings_stay_as_they_are(make_server, tmp_path):
     said = restore(s, backup).stdout
     assert settings() == later != earlier
     assert "audit settings that have changed" in said
+
+
+def test_a_later_continuous_backup_goes_on_or_is_named_by_receipts(tmp_path):
+    with contextlib.closing(Ends()) as ends:
+        here, there = ends.new_bucket()
+        here.put("k")
+        there.s3.create_bucket(Bucket="copies")
+        backup = back_up(here.server, tmp_path / "backup")
+        for place in "ended", "running":
+            here.cli("catalogue", "follow", f"plain/copies/{place}")
+            await_copy(here.server)
+        restore(here.server, backup)
+        assert b"plain/copies/running" in here.cli("catalogue", "follow").stdout
+        [left] = here.erase("s3://bucket0/k")("catalogue_copies_may_remain")
+        assert left.endswith("/copies/ended")

@@ -1,0 +1,43 @@
+"""Goal: a restore to a time before or during a migration loses no fetched data, and hides no copy.
+
+Method: the store in old_store.py is moved in.
+"""
+import base64
+import json
+
+import pytest
+
+from rig.remotes.link_ends import restore
+from rig.remotes.moving import Move
+from rig.remotes.old_store import OldStore
+
+PHOTOS = {"Bucket": "photos"}
+
+
+@pytest.fixture
+def old():
+    store = OldStore()
+    store.put("a", b"first")
+    yield store
+    store.close()
+
+
+@pytest.fixture
+def move(old, make_server, tmp):
+    return Move(make_server(), old.endpoint, old.credentials, tmp)
+
+
+def back_up(move):
+    move.new.cli("catalogue", "backup", "--output", move.folder + "/backup")
+    return move.folder + "/backup"
+
+
+def test_a_receipt_names_the_old_store_of_a_migration_that_was_undone(move):
+    move.s3.create_bucket(**PHOTOS)
+    backup = back_up(move)
+    move.look()
+    restore(move.new, backup)
+    number = move.new.cli("erase", "s3://photos/", "--recursive", "--wait", text=True).stdout.split()[1]
+    receipt = move.new.cli("receipt", "get", number).stdout.split(b".")[1]
+    assert json.loads(base64.urlsafe_b64decode(receipt + b"=="))["old_store"] == "not erased"
+    assert move.look()["versions"] == 1, "the bucket does not count as moved"
