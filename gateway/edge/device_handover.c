@@ -133,15 +133,13 @@ static int add_parcel_keys(struct store *store, const struct facts *f,
     [[gnu::cleanup(parcel_free)]] struct parcel p = {};
 
     device_parcels_read(f->group->defaults, &offers);
-    const struct parcel_offer *o =
-        device_parcel_first(&offers, f->device->name);
-    int rc = o != nullptr ? device_parcel_load(store, o, &p, err) : 0;
+    const int rc =
+        device_parcel_load_first(store, &offers, f->device->name, &p, err);
 
     for (size_t i = 0; i < p.recipient_count; i++) {
         key_id_append(out, key_id_of_recipient(p.recipients[i]));
     }
-    /* As for a device that enrols, a parcel that is gone counts as none. */
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return rc;
 }
 
 /* ---- a move without an order ---- */

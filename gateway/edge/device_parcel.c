@@ -13,6 +13,7 @@
 #include "gateway/edge/device_update.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/meta_device.h"
+#include "meta/tables/history/meta_timeline.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
 
@@ -141,8 +142,8 @@ const struct parcel_offer *device_parcel_for(const struct parcel_offers *all,
     return all->count > 1 && earlier->serial >= serial ? earlier : NULL;
 }
 
-const struct parcel_offer *device_parcel_first(const struct parcel_offers *all,
-                                               const char *device)
+static const struct parcel_offer *first_for(const struct parcel_offers *all,
+                                            const char *device)
 {
     const struct parcel_offer *offered = device_parcel_for(all, device, NULL);
 
@@ -204,6 +205,26 @@ int device_parcel_load(struct store *store, const struct parcel_offer *o,
     buf_free(&text);
     meta_object_free(&object);
     return rc;
+}
+
+int device_parcel_load_first(struct store *store,
+                             const struct parcel_offers *all,
+                             const char *device, struct parcel *out,
+                             struct err *err)
+{
+    const struct parcel_offer *o = first_for(all, device);
+    const int rc = o != nullptr ? device_parcel_load(store, o, out, err) : 0;
+
+    if (rc != ERR_NOT_FOUND) {
+        return rc;
+    }
+    if (o->era == meta_point_now(store->meta, 0).era) {
+        return 0;
+    }
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "the group's parcel is missing since a restore, and may have "
+        "retired a key: send it again with godwit edge send");
 }
 
 int device_parcel_check_files(struct store *store, const struct parcel_offer *o,

@@ -66,14 +66,18 @@ void device_parcels_put(const char *defaults, const struct parcel_offer *newest,
 const struct parcel_offer *device_parcel_for(const struct parcel_offers *all,
                                              const char *device,
                                              const struct json_node *report);
-/* Returns the parcel whose recipients @device gets when it enrols, or NULL. */
-const struct parcel_offer *device_parcel_first(const struct parcel_offers *all,
-                                               const char *device);
 
 /* These return ERR_NOT_FOUND if an object is missing or was replaced. The first
  * reads the parcel, and needs only the strings of @o. */
 int device_parcel_load(struct store *store, const struct parcel_offer *o,
                        struct parcel *out, struct err *err);
+/* Reads the parcel whose recipients @device gets when it enrols, if any, into
+ * the zeroed @out. One that the operator has removed counts as none. Returns
+ * ERR_UNAVAILABLE if a restore may have lost it. */
+[[nodiscard]] int device_parcel_load_first(struct store *store,
+                                           const struct parcel_offers *all,
+                                           const char *device,
+                                           struct parcel *out, struct err *err);
 /* Checks that each file of @p has an object of its size. */
 int device_parcel_check_files(struct store *store, const struct parcel_offer *o,
                               const struct parcel *p, struct err *err);

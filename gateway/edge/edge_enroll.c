@@ -168,10 +168,9 @@ static int find_parcel(struct store *store, const struct meta_device *d,
 {
     struct parcel_offers offers = {.count = 0};
     int rc = device_parcels_of(store, d, &offers, err);
-    const struct parcel_offer *offer = device_parcel_first(&offers, d->name);
 
-    if (offer != NULL) {
-        rc = device_parcel_load(store, offer, out, err);
+    if (rc == 0) {
+        rc = device_parcel_load_first(store, &offers, d->name, out, err);
         if (rc != ERR_UNAVAILABLE && rc != ERR_TIMEOUT && rc != ERR_BUSY) {
             rc = 0;
         }

@@ -78,3 +78,17 @@ def test_an_erasure_names_a_device_that_has_kept_recordings_since(store, tmp_pat
     agent.kill()
     restore(store)
     assert "kept recordings: car" in run(store, "erase", "s3://sensors/cams/*/cam/", "--pattern", "--wait")
+
+
+def test_no_device_enrols_until_a_lost_parcel_is_sent_again(store, tmp_path):
+    def enrol():
+        return edge_agent.enroll(tmp_path / "data", store.endpoint, store.code, "--name", "new")
+
+    recipient = store.cli("identity", "add", "--output", str(tmp_path / "key"), text=True).stdout.split()[-1]
+    send = "send", "--group", "cams", "--key", Owner(tmp_path).path, "--store", "s3://sensors/parcels/", "--recipient", recipient
+    back_up(store)
+    edge(store, *send)
+    restore(store)
+    assert "parcel is missing since a restore" in enrol().stderr
+    edge(store, *send)
+    assert enrol().returncode == 0
