@@ -19,7 +19,7 @@ enum rank : uint8_t {
     RANK_NONE,
     RANK_UNACCEPTED, /* it has a backup's access, which nobody has accepted */
     RANK_ASIDE,
-    RANK_UNPROVEN, /* it is in use, but admits only root */
+    RANK_UNPROVEN, /* it is in use, but its access may be outdated */
     RANK_IN_USE,
 };
 
@@ -35,13 +35,13 @@ struct choice {
     const struct meta_rebuild *rebuild;
     struct survivor made;
     struct candidate best;
-    const char *heir;
-    uint64_t heir_applied;
+    const char *heir, *accepted;
+    uint64_t heir_applied, accepted_applied;
 };
 
 static enum rank rank_of(bool is_in_use, enum access_origin origin)
 {
-    if (origin == ACCESS_IS_CURRENT) {
+    if (origin == ACCESS_IS_CURRENT || origin == ACCESS_IS_HELD) {
         return is_in_use ? RANK_IN_USE : RANK_ASIDE;
     }
     return is_in_use && origin == ACCESS_IS_UNPROVEN ? RANK_UNPROVEN
@@ -82,6 +82,11 @@ static void examine(struct choice *c, struct candidate *one, bool is_in_use)
         !access_is_readable(&one->first) ||
         meta_access_origin_read(&one->first.db, &one->origin, nullptr) != 0) {
         return;
+    }
+    if (!is_in_use && one->origin == ACCESS_IS_CURRENT &&
+        one->first.apply.state.applied >= c->accepted_applied) {
+        c->accepted = one->dir;
+        c->accepted_applied = one->first.apply.state.applied;
     }
     one->continues = survivor_continues(&one->first, &c->made.db);
     const bool is_newer = is_later(&one->first, &c->made);
@@ -178,7 +183,7 @@ static enum access_origin origin_of(struct choice *c, const char *newest,
     const bool is_continuous = is_copy && !r->from_mirror && r->until_ms != 0;
     return c->best.rank == RANK_IN_USE && !is_continuous &&
                    has_last_change(r, &c->best.first, is_copy)
-               ? ACCESS_IS_CURRENT
+               ? c->best.origin
                : ACCESS_IS_UNPROVEN;
 }
 
@@ -238,6 +243,10 @@ int access_source_choose(const struct meta_rebuild *r, const char *made,
         if (!c.best.continues && c.heir != nullptr) {
             out->heir = mem_strdup(c.heir);
         }
+        if (access_origin_admits_only_root(c.best.origin) &&
+            c.accepted != nullptr) {
+            out->accepted = mem_strdup(c.accepted);
+        }
     }
     survivor_close(&c.best.first);
     survivor_close(&c.made);
@@ -249,4 +258,5 @@ void access_source_free(struct access_source *source)
 {
     free(source->dir);
     free(source->heir);
+    free(source->accepted);
 }

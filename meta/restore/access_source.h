@@ -21,6 +21,9 @@ struct access_source {
      * some buckets and versions of the new catalogue. Their last access is in
      * this catalogue, which continues the new one. It may be null. */
     char *heir;
+    /* If the source admits only root, versions may have returned in it. This is
+     * then the last catalogue that admitted everybody, if it is left. */
+    char *accepted;
     enum access_origin origin; /* of the new catalogue */
 };
 

@@ -525,5 +525,11 @@ int access_take(struct access_task *task, struct err *err)
         rc = access_versions_take(task->source, task->made, partitions,
                                   &task->has_returning, task->report, err);
     }
+    if (task->has_returning || task->source->origin == ACCESS_IS_HELD) {
+        buf_str(task->report,
+                "Deleted or overwritten versions return, so only root is "
+                "admitted until you resume. Before that, move or delete those "
+                "that must stay private.\n");
+    }
     return rc;
 }

@@ -41,8 +41,9 @@ struct later {
 };
 
 struct work {
-    struct survivor made, source, heir; /* one partition of each */
+    struct survivor made, source, heir, other; /* one partition of each */
     bool has_source, has_heir;
+    struct meta_db *accepted; /* that of @heir or @other, or null */
     uint64_t source_as_of_ms;
     struct tally changed, closed, returned;
     struct err *err;
@@ -150,22 +151,43 @@ static void add_path(struct tally *t, sqlite3_stmt *row)
     free(path);
 }
 
-/* @now is null if the source lacks the version. A version also returns if the
- * source has it only behind a later one, or in another form. */
+/* @now is null if the other catalogue lacks the version. A version also returns
+ * if that has it only behind a later one, or in another form. */
+static bool stays(sqlite3_stmt *row, const struct later *now)
+{
+    return now != nullptr && !now->differs &&
+           (now->is_current || column_u64(row, IS_CURRENT) == 0);
+}
+
+/* A source that nobody has accepted has versions that have returned, and lacks
+ * some that were never deleted. */
+static bool was_removed(struct work *w, sqlite3_stmt *row,
+                        const struct later *now)
+{
+    struct later last = {};
+
+    if (w->accepted == nullptr) {
+        return !stays(row, now);
+    }
+    const bool was_there = find(w->accepted, row, &last) && stays(row, &last);
+    buf_free(&last.attrs);
+    return !was_there || (!stays(row, now) &&
+                          column_u64(row, MODIFIED) <= w->source_as_of_ms);
+}
+
 static bool returns(struct work *w, sqlite3_stmt *row, const struct later *now)
 {
     const uint64_t flags = column_u64(row, FLAGS);
-    const bool stays = now != nullptr && !now->differs &&
-                       (now->is_current || column_u64(row, IS_CURRENT) == 0);
 
-    if (stays || (flags & VERSION_IS_MARKER) != 0) {
+    if ((flags & VERSION_IS_MARKER) != 0 || !was_removed(w, row, now)) {
         return false;
     }
     const struct ledger_id id = ledger_id_of_version(
         column_bytes(row, BUCKET_NAME), column_bytes(row, KEY),
         version_name_in_row(flags, column_u64(row, SEQ), column_u64(row, NAME)),
         column_u64(row, MODIFIED));
-    return !w->has_source || !losses_was_erased(&w->source.db, id);
+    return !(w->has_source && losses_was_erased(&w->source.db, id)) &&
+           !(w->accepted != nullptr && losses_was_erased(w->accepted, id));
 }
 
 static int settle(struct work *w, sqlite3_stmt *row)
@@ -222,6 +244,23 @@ static int settle_all(struct work *w)
     return query_close(&q) == 0 ? survivor_finish(&w->made, w->err) : q.status;
 }
 
+/* An open survivor may hold its database's lock, so none is opened twice. */
+static struct meta_db *open_accepted(struct work *w,
+                                     const struct access_source *source,
+                                     unsigned partition)
+{
+    if (source->accepted == nullptr) {
+        return nullptr;
+    }
+    if (w->has_heir && strcmp(source->accepted, source->heir) == 0) {
+        return &w->heir.db;
+    }
+    return survivor_open_in(&w->other, source->accepted, partition, nullptr) ==
+                   0
+               ? &w->other.db
+               : nullptr;
+}
+
 static int take_partition(struct work *w, const struct access_source *source,
                           const char *made, unsigned partition)
 {
@@ -232,15 +271,18 @@ static int take_partition(struct work *w, const struct access_source *source,
     }
     w->has_source =
         survivor_open_in(&w->source, source->dir, partition, nullptr) == 0;
+    const bool is_dated =
+        w->has_source && sql_number(&w->source.db, nullptr, &w->source_as_of_ms,
+                                    SQL("SELECT as_of FROM restored")) == 0;
     w->has_heir =
-        w->has_source && source->heir != nullptr &&
-        sql_number(&w->source.db, nullptr, &w->source_as_of_ms,
-                   SQL("SELECT as_of FROM restored")) == 0 &&
+        is_dated && source->heir != nullptr &&
         survivor_open_in(&w->heir, source->heir, partition, nullptr) == 0;
+    w->accepted = is_dated ? open_accepted(w, source, partition) : nullptr;
     /* This partition of the source may have nothing that is later. */
     if (!w->has_source || !survivor_continues(&w->made, &w->source.db)) {
         rc = settle_all(w);
     }
+    survivor_close(&w->other);
     survivor_close(&w->heir);
     survivor_close(&w->source);
     survivor_close(&w->made);
@@ -263,12 +305,7 @@ int access_versions_take(const struct access_source *source, const char *made,
     tally_print(&w.closed, "Versions that come back private", report);
     tally_print(&w.returned, "Versions that return, or get earlier tags back",
                 report);
-    *has_returning = w.returned.count > 0;
-    if (*has_returning) {
-        buf_str(report,
-                "So only root is admitted until you resume. Before that, move "
-                "or delete those versions that must stay private.\n");
-    }
+    *has_returning |= w.returned.count > 0;
     tally_free(&w.returned);
     tally_free(&w.changed);
     tally_free(&w.closed);

@@ -602,7 +602,9 @@ static int carry_over(const struct meta_rebuild *r, struct making *m,
     }
     m->has_later = g->kept.added > 0;
     rc = access_take(&task, err);
-    m->access = task.has_returning ? ACCESS_IS_UNPROVEN : source.origin;
+    m->access = task.has_returning && source.origin == ACCESS_IS_CURRENT
+                    ? ACCESS_IS_HELD
+                    : source.origin;
     return rc == 0 ? owners_settle(s->made, r->partitions, &s->report, err)
                    : rc;
 }

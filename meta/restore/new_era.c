@@ -128,7 +128,7 @@ static int renew_registry(struct meta_apply *a, const struct era_start *s,
         larger_u64(smaller_u64(s->used.format, format_own()), FORMAT_OLDEST);
     /* The previous release would admit everybody. */
     const uint64_t format =
-        s->access == ACCESS_IS_UNPROVEN ? format_own() : reached;
+        access_origin_admits_only_root(s->access) ? format_own() : reached;
     return sql_run(
         a->db, err,
         SQL("UPDATE server SET format = max(format, ?1)", U64(format)));

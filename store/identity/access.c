@@ -458,7 +458,7 @@ int access_admit_others(const struct store *store, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    if (origin == ACCESS_IS_UNPROVEN) {
+    if (access_origin_admits_only_root(origin)) {
         return err_set(err, ERR_UNAVAILABLE,
                        "the store was restored, and admits only root until an "
                        "operator runs godwit catalogue resume");

@@ -19,7 +19,7 @@ static int read_row(struct query q, enum access_origin *out)
         stored = ACCESS_IS_UNPROVEN;
         column_fixed(q.row, 0, &stored, sizeof stored);
     }
-    *out = stored <= ACCESS_IS_REVIVED ? stored : ACCESS_IS_UNPROVEN;
+    *out = stored <= ACCESS_IS_HELD ? stored : ACCESS_IS_UNPROVEN;
     return query_close(&q);
 }
 

@@ -271,3 +271,22 @@ def test_a_later_continuous_backup_goes_on_or_is_named_by_receipts(tmp_path):
         assert b"plain/copies/running" in here.cli("catalogue", "follow").stdout
         [left] = here.erase("s3://bucket0/k")("catalogue_copies_may_remain")
         assert left.endswith("/copies/ended")
+
+
+def test_a_second_restore_names_what_returns_since_the_last_accepted_state(make_server, tmp_path):
+    s = make_server()
+    s3 = s.client()
+    s3.create_bucket(Bucket="bkt")
+    for key in "deleted", "held", "erased":
+        s3.put_object(Bucket="bkt", Key=key)
+    first = back_up(s, tmp_path / "first")
+    s3.put_object(Bucket="bkt", Key="later")
+    second = back_up(s, tmp_path / "second")
+    s3.delete_object(Bucket="bkt", Key="deleted")
+    s.cli("erase", "s3://bkt/erased", "--wait")
+    assert restore_and_start(s, first) == "1 (bkt/deleted)"
+    s3.delete_object(Bucket="bkt", Key="held")
+    s.stop()
+    said = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(second), "--dry-run").stdout
+    assert "tags back: 2 (bkt/deleted, bkt/held)\n" in said and "only root is admitted" in said, said
+    assert "Nothing here proves" not in said
