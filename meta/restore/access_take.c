@@ -18,6 +18,8 @@
 #include "meta/restore/meta_rebuild.h"
 #include "meta/restore/restore_rules.h"
 #include "meta/restore/survivor.h"
+#include "meta/restore/tally.h"
+#include "meta/tables/buckets/command_record.h"
 #include "meta/tables/keys/meta_retired.h"
 #include "meta/tables/registry/command_cluster.h"
 #include "meta/tables/replication/meta_site.h"
@@ -441,6 +443,29 @@ static int grant_all(struct pair *p, bool values)
 
 /* ---- all of it ---- */
 
+/* The new catalogue has no record of the later deletions in these buckets, so
+ * their migrations copy those objects again. */
+static int note_migrations(struct pair *p)
+{
+    struct tally buckets = {.names_max = TALLY_NAMES_OF_ACCESS};
+    struct query q =
+        sql_open(&p->made.db, p->err,
+                 SQL("SELECT name FROM bucket JOIN bucket_config ON bucket = id"
+                     " WHERE kind = ?1 ORDER BY name",
+                     U64(META_RECORD_MOVE)));
+
+    while (query_next(&q)) {
+        tally_add(&buckets, (const char *)sqlite3_column_text(q.row, 0));
+    }
+    tally_print(&buckets,
+                "Buckets whose migration goes on, and copies again what was "
+                "deleted here since the backup",
+                p->task->report);
+    p->task->has_returning |= buckets.count > 0;
+    tally_free(&buckets);
+    return query_close(&q);
+}
+
 static int revive(struct pair *p)
 {
     char site[SITE_NAME_MAX + 1];
@@ -494,7 +519,7 @@ static int take_first(struct pair *p)
         rc = grant_all(p, false);
     }
     access_buckets_free(&buckets);
-    return rc;
+    return rc == 0 ? note_migrations(p) : rc;
 }
 
 int access_take(struct access_task *task, struct err *err)

@@ -7,9 +7,11 @@ import json
 
 import pytest
 
+from rig.access.revoking import add_user, answer, keys_of
 from rig.remotes.link_ends import restore
 from rig.remotes.moving import Move
 from rig.remotes.old_store import OldStore
+from rig.server import run_godwit
 
 PHOTOS = {"Bucket": "photos"}
 
@@ -41,3 +43,18 @@ def test_a_receipt_names_the_old_store_of_a_migration_that_was_undone(move):
     receipt = move.new.cli("receipt", "get", number).stdout.split(b".")[1]
     assert json.loads(base64.urlsafe_b64decode(receipt + b"=="))["old_store"] == "not erased"
     assert move.look()["versions"] == 1, "the bucket does not count as moved"
+
+
+def test_only_root_gets_the_deleted_objects_that_a_migration_copies_again(old, move):
+    add_user(move.new, "/ann")
+    move.look()
+    backup = back_up(move)
+    old.put("secret", b"x")
+    move.look()
+    move.s3.delete_object(**PHOTOS, Key="secret", VersionId=move.s3.head_object(**PHOTOS, Key="secret")["VersionId"])
+    move.new.stop()
+    said = run_godwit("catalogue", "restore", "--data", move.new.data, "--from", backup, "--force").stdout
+    move.new.start()
+    move.look()
+    assert answer(move.new, keys_of("ann"), bucket="photos/secret") == "ServiceUnavailable"
+    assert "deleted here since the backup: 1 (photos)" in said
