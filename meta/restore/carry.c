@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "erasure/map_list.h"
@@ -448,23 +449,14 @@ static int end_upload(struct side *then, uint64_t body)
                      s, &(struct command_upload_abort){.upload = id});
 }
 
-static int carry_body(struct side *now, struct side *then)
+static int copy_body(struct step *from, struct step *to, uint64_t id)
 {
-    struct step *from = &now->step, *to = &then->step;
-    long long body = (long long)now->row.body;
-    uint64_t names = 0;
-    int rc = apply_body_names(to, now->row.body, &names);
+    const long long body = (long long)id;
+    int rc = copy_rows(
+        from, to, mem_printf("SELECT 0, * FROM part WHERE body = %lld", body),
+        "INSERT INTO part VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)");
 
-    if (rc != 0 || names > 0) {
-        return rc == 0 ? apply_body_refs(to, now->row.body, 1) : rc;
-    }
-    if ((rc = keep_data(from, to, now->row.body)) != 0 || to->status != 0 ||
-        (rc = end_upload(then, now->row.body)) != 0 ||
-        (rc = copy_rows(
-             from, to,
-             mem_printf("SELECT 0, * FROM part WHERE body = %lld", body),
-             "INSERT INTO part VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)")) !=
-            0 ||
+    if (rc != 0 ||
         (rc = copy_rows(
              from, to,
              mem_printf("SELECT 0, * FROM twin WHERE body = %lld", body),
@@ -477,6 +469,67 @@ static int carry_body(struct side *now, struct side *then)
             "SELECT 0, id, kind, parts, content FROM body WHERE id = %lld",
             body),
         "INSERT INTO body VALUES (?1, 1, ?2, ?3, ?4)");
+}
+
+static int carry_body(struct side *now, struct side *then)
+{
+    struct step *from = &now->step, *to = &then->step;
+    uint64_t names = 0;
+    int rc = apply_body_names(to, now->row.body, &names);
+
+    if (rc != 0 || names > 0) {
+        return rc == 0 ? apply_body_refs(to, now->row.body, 1) : rc;
+    }
+    if ((rc = keep_data(from, to, now->row.body)) != 0 || to->status != 0 ||
+        (rc = end_upload(then, now->row.body)) != 0) {
+        return rc;
+    }
+    return copy_body(from, to, now->row.body);
+}
+
+/* The later references come first, because the two bodies may share runs. */
+static int replace_body(struct side *now, struct side *then)
+{
+    struct step *from = &now->step, *to = &then->step;
+    const bool has_same_id = now->row.body == then->row.body;
+    int rc = has_same_id ? keep_data(from, to, now->row.body)
+                         : carry_body(now, then);
+
+    if (rc != 0 || to->status != 0 ||
+        (rc = apply_body_release(to, then->row.body)) != 0) {
+        return rc;
+    }
+    return has_same_id ? copy_body(from, to, now->row.body) : 0;
+}
+
+int carry_fetched(struct side *now, struct side *then,
+                  const struct command_bytes *key)
+{
+    const struct version_row *v = &then->row, *later = &now->row;
+    bool is_away = false;
+
+    CHECK(v->there);
+    if (!later->there || later->seq != v->seq ||
+        later->modified_ms != v->modified_ms ||
+        !bytes_same(bytes_at(later->etag, later->etag_len),
+                    bytes_at(v->etag, v->etag_len))) {
+        return 0;
+    }
+    int rc = lookup_is_away(now->step.db, now->step.err, later->body, &is_away);
+    if (rc != 0 || is_away || (rc = replace_body(now, then)) != 0 ||
+        then->step.status != 0) {
+        return rc;
+    }
+    /* The attributes have the key of encrypted data. */
+    struct query q = step_version_again(&now->step, now->bucket, key, later);
+    if (query_next(&q)) {
+        q.status = step_run(
+            &then->step, SQL_UPDATE_VERSION(
+                             v, "body = ?4, attrs = ?5", "", U64(then->bucket),
+                             BLOB(*key), U64(v->seq), U64(later->body),
+                             BLOB(column_bytes(q.row, VERSION_COLUMN_ATTRS))));
+    }
+    return query_close(&q);
 }
 
 /* The row is made as by a put, and then gets the columns of the original. */

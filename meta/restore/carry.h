@@ -42,6 +42,11 @@ int carry_destinations(struct survivor *later, struct survivor *made,
  * another key has the name and number of one. */
 int carry_master_keys(struct survivor *later, struct survivor *made,
                       bool *lacking, struct err *err);
+/* The version of @then has data that only the old store of a migration holds.
+ * This gives it the data of @now, if that is the same version and is fetched.
+ */
+[[nodiscard]] int carry_fetched(struct side *now, struct side *then,
+                                const struct command_bytes *key);
 /* For a version from another branch of the history: sets *@clashes if the
  * catalogue of @then has erased it, or has given its data's id to other data.
  */

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
+#include "meta/db/meta_sql.h"
 #include "meta/db/query.h"
 #include "meta/meta_groups.h"
 #include "meta/restore/carry.h"
@@ -185,6 +186,45 @@ static int keep_locks(struct going_back *g, enum adding adding,
     return query_close(&q) != 0 ? q.status : rc;
 }
 
+/* ---- migrations ---- */
+
+/* The second byte is 1 for the data of a storage class (command_away.h). */
+#define IS_UNFETCHED \
+    "kind = 2 AND " META_SQL_IS_AWAY " AND substr(content, 2, 1) <> x'01'"
+#define UNFETCHED(table)                                                     \
+    "SELECT b.name, key, v.flags, seq FROM " table                           \
+    " v JOIN bucket b ON b.id = v.bucket WHERE body IN (SELECT id FROM body" \
+    " WHERE " IS_UNFETCHED                                                   \
+    " UNION ALL SELECT body FROM part WHERE " IS_UNFETCHED ")"
+
+/* The old store may be gone, so the fetched data may be the only copy. */
+static int keep_fetched(struct survivor *later, struct survivor *made,
+                        struct err *err)
+{
+    bool has_any = false;
+    const int rc = sql_has(
+        &made->db, err, &has_any,
+        SQL("SELECT 1 FROM away_count WHERE runs > 0 AND instr(place, '/')"));
+
+    if (rc != 0 || !has_any) {
+        return rc;
+    }
+    /* The sort reads all rows before the first is changed. */
+    struct query q = sql_open(
+        &made->db, err,
+        SQL("SELECT * FROM (" UNFETCHED("version") " UNION ALL " UNFETCHED(
+            "history") ") ORDER BY +seq"));
+    while (query_next(&q)) {
+        const struct command_bytes key = column_bytes(q.row, 1);
+        struct side now, then;
+        if ((q.status = find(later, q.row, &now, err)) == 0 &&
+            (q.status = find(made, q.row, &then, err)) == 0) {
+            q.status = carry_fetched(&now, &then, &key);
+        }
+    }
+    return query_close(&q);
+}
+
 /* ---- erasures, and data that is gone ---- */
 
 static bool take_number(void *out, sqlite3_stmt *row)
@@ -321,6 +361,9 @@ static int carry_over(struct going_back *g, enum adding adding,
     }
     if (rc == 0 && adds && keeps(g, CHANGE_MASTER_KEY)) {
         rc = carry_master_keys(later, made, &g->keyless, err);
+    }
+    if (rc == 0 && adding == ADD_ALL && !g->moved && !g->keyless) {
+        rc = keep_fetched(later, made, err);
     }
     if (rc != 0 || !keeps(g, CHANGE_VERSION_LOCK)) {
         return rc;

@@ -3,15 +3,19 @@
 Method: the store in old_store.py is moved in.
 """
 import base64
+import io
 import json
 
 import pytest
+from boto3.s3.transfer import TransferConfig
 
 from rig.access.revoking import add_user, answer, keys_of
 from rig.remotes.link_ends import restore
-from rig.remotes.moving import Move
+from rig.remotes.moving import Move, contents
 from rig.remotes.old_store import OldStore
 from rig.server import run_godwit
+from rig.storage.mistakes import HASTY, LARGE, let_jobs_run
+from rig.util import blob
 
 PHOTOS = {"Bucket": "photos"}
 
@@ -58,3 +62,27 @@ def test_only_root_gets_the_deleted_objects_that_a_migration_copies_again(old, m
     move.look()
     assert answer(move.new, keys_of("ann"), bucket="photos/secret") == "ServiceUnavailable"
     assert "deleted here since the backup: 1 (photos)" in said
+
+
+@pytest.mark.parametrize("encrypted", [False, True])
+def test_fetched_data_stays_when_the_old_store_is_gone(make_server, tmp, encrypted):
+    old, new = make_server(), make_server("--partitions", "2", *HASTY)
+    s3, bodies = old.client(), {"whole": blob(LARGE), "parts": blob(6 << 20)}
+    s3.create_bucket(**PHOTOS)
+    s3.put_bucket_versioning(**PHOTOS, VersioningConfiguration={"Status": "Enabled"})
+    more = {"ServerSideEncryption": "AES256"} if encrypted else {}
+    for body in blob(LARGE, "older"), bodies["whole"]:
+        s3.put_object(**PHOTOS, Key="whole", Body=body, **more)
+    s3.upload_fileobj(io.BytesIO(bodies["parts"]), "photos", "parts", more, Config=TransferConfig(5 << 20, 1, 5 << 20))
+    expected = contents(s3)
+    move = Move(new, old.endpoint, old.credentials, tmp)
+    move.hold_bytes()
+    move.look()
+    backup = back_up(move)
+    move.fetch()
+    old.stop()
+    restore(new, backup)
+    let_jobs_run(new)
+    assert (move.state()["away_bytes"], contents(move.s3) == expected) == (0, True)
+    new.stop()
+    new.verify()
