@@ -17,6 +17,7 @@
 #include "fleet/readings_name.h"
 #include "gateway/http/request.h"
 #include "gateway/live/arrival_newest.h"
+#include "gateway/live/arrival_now.h"
 #include "gateway/live/arrival_place.h"
 #include "gateway/live/live_pattern.h"
 #include "meta/tables/devices/meta_kept_erasures.h"
@@ -218,23 +219,6 @@ static int walk(struct request *r, struct page *p, struct err *err)
     return rc;
 }
 
-static int find_present(struct store *store, struct arrival_place *out,
-                        struct err *err)
-{
-    out->store = replica_store(store->cluster_id);
-    out->time_ms = store_date_ms(store);
-    out->partitions = meta_partitions(store->meta);
-    for (unsigned i = 0; i < out->partitions; i++) {
-        int rc = meta_position(meta_partition(store->meta, i),
-                               &out->positions[i], err);
-        if (rc != 0) {
-            return rc;
-        }
-    }
-    out->era = meta_point_now(store->meta, 0).era;
-    return 0;
-}
-
 /* Returns false after an error reply. */
 static bool read_place(struct request *r, const char *name,
                        struct arrival_place *out)
@@ -332,7 +316,7 @@ void s3_arrivals(struct request *r)
     struct err err = {};
 
     if (request_bucket(r, nullptr) && live_pattern_validate(r) &&
-        request_ok(r, find_present(r->store, &p.until, &err), &err) &&
+        request_ok(r, arrival_now(r->store, &p.until, &err), &err) &&
         read_page(r, &p)) {
         (void)request_ok(r, write_page(r, &p, &err), &err);
     }

@@ -19,6 +19,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/pattern_guard.h"
 #include "gateway/admin/privacy/erase_dry_run.h"
+#include "gateway/admin/privacy/erase_previewed.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
 #include "gateway/http/admin_input.h"
@@ -585,6 +586,20 @@ static int take_place(struct request *r, struct meta_erase *e, struct err *err)
     return rc != 0 ? rc : meta_position(r->store->meta, &e->version, err);
 }
 
+/* The first validation spares the uploads of a request that is refused. The
+ * second sees all that precedes the request's place. */
+static int prepare(struct request *r, struct meta_erase *e, uint64_t *time_ms,
+                   struct err *err)
+{
+    int rc = erase_previewed_validate(r, e, err);
+
+    if (rc != 0 || (rc = take_place(r, e, err)) != 0) {
+        return rc;
+    }
+    *time_ms = store_date_ms(r->store);
+    return erase_previewed_validate(r, e, err);
+}
+
 /* Returns the number of the newest interim receipt that is known, or 0. */
 static uint64_t interim_of(struct request *r, const struct meta_erase *e)
 {
@@ -623,6 +638,7 @@ int admin_erase(struct request *r, struct err *err)
 {
     char field[META_ERASE_FIELD_MAX + 1];
     struct meta_erase e;
+    uint64_t time_ms = 0;
     int rc;
 
     if (admin_has(r, "start")) {
@@ -639,14 +655,13 @@ int admin_erase(struct request *r, struct err *err)
     if (rc == 0 && admin_boolean(r, "dry-run")) {
         return erase_dry_run(r, &e, err);
     }
-    rc = rc == 0 ? take_place(r, &e, err) : rc;
+    rc = rc == 0 ? prepare(r, &e, &time_ms, err) : rc;
     if (rc == 0) {
         const struct command_erase asked = {
             bytes_of(e.bucket), e.selector,        bytes_of(e.key),
             e.version,          bytes_of(e.field), bytes_of(e.value),
             bytes_of(e.reason), bytes_of(e.by)};
-        COMMAND(&r->command, ERASE_REQUEST, .erase = asked,
-                .time_ms = store_date_ms(r->store));
+        COMMAND(&r->command, ERASE_REQUEST, .erase = asked, .time_ms = time_ms);
         rc = request_propose_wait(r, &r->proposal, err);
     }
     if (rc == ERR_LIMIT) {

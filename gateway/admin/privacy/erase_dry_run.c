@@ -11,6 +11,7 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/pattern_guard.h"
+#include "gateway/admin/privacy/erase_previewed.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
 #include "gateway/http/admin_input.h"
@@ -170,7 +171,8 @@ int erase_dry_run(struct request *r, const struct meta_erase *asked,
     int rc;
 
     rc = meta_bucket_get(r->store->meta, asked->bucket, &bucket, err);
-    if (rc != 0) {
+    if (rc != 0 || (rc = erase_previewed_mark(r, err)) != 0 ||
+        (rc = erase_previewed_replicas(r, asked, err)) != 0) {
         return rc;
     }
     if (names > 0 && erase_may_see_names(r, asked)) {

@@ -87,6 +87,10 @@ ADMIN_INPUTS(AdminErase,
         IN_TEXT("device", "", .max = META_ERASE_VALUE_MAX),
         IN_TEXT("reason", "", .max = META_ERASE_REASON_MAX),
         IN_BOOLEAN("dry-run", "Only say what it would erase"),
+        IN_TEXT("preview",
+            "That member of a dry run's first slice. The answer is 412 if the "
+            "erasure would cover a later version, upload or link",
+            .without = "dry-run"),
         IN_NUMBER("names",
             "How many versions to name, if the caller has "
             "s3:ListBucketVersions", 0, NAMES_MAX, .with = "dry-run"),

@@ -34,6 +34,19 @@ bool link_erasure_is_carried(const struct s3_replication *rules,
     return rules->ordered && rules->since_ms <= e->created_ms;
 }
 
+bool link_erasure_may_reach(const struct s3_replication *rules,
+                            const struct meta_erase *e)
+{
+    bool by_name = e->selector == META_ERASE_KEY || meta_erase_is_of_scope(e);
+    bool may = !by_name || s3_replication_removes(rules, e->key, true);
+
+    for (size_t i = 0; i < rules->count && meta_erase_is_of_scope(e); i++) {
+        may = may || key_scope_overlaps(key_prefix(rules->rules[i].prefix),
+                                        meta_erase_scope(e));
+    }
+    return may;
+}
+
 /* ---- a replica that arrives ---- */
 
 /* Raises *@since_ms to the time of the first link to @remote. */

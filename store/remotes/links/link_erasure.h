@@ -45,6 +45,11 @@ int link_erasure_covers(struct store *store, const char *bucket,
 bool link_erasure_is_carried(const struct s3_replication *rules,
                              const struct meta_erase *e);
 
+/* Returns false if @e selects only keys that the link with @rules has never
+ * covered. Its remote is not told of those. */
+[[nodiscard]] bool link_erasure_may_reach(const struct s3_replication *rules,
+                                          const struct meta_erase *e);
+
 /* The queue carries only what an erasure has found here. It takes a check to
  * erase the versions that only the remote has. */
 enum link_erasure_check {

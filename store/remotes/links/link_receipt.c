@@ -132,21 +132,6 @@ static void ask(struct inquiry *q, struct site *s)
 
 /* ---- what a remote lists ---- */
 
-/* A remote is not told of keys that the link has never covered. */
-static bool may_have_keys(const struct inquiry *q)
-{
-    bool by_name =
-        q->e->selector == META_ERASE_KEY || meta_erase_is_of_scope(q->e);
-    bool may = !by_name || s3_replication_removes(&q->rules, q->e->key, true);
-
-    for (size_t i = 0; i < q->rules.count && meta_erase_is_of_scope(q->e);
-         i++) {
-        may = may || key_scope_overlaps(key_prefix(q->rules.rules[i].prefix),
-                                        meta_erase_scope(q->e));
-    }
-    return may;
-}
-
 /* A check of the link deletes what is left, and has no limit of time. Returns
  * PENDING until one has run since the erasure, and starts it. Then it returns
  * @if_resolved, or @otherwise if the check has left something. */
@@ -425,8 +410,9 @@ static enum verdict judge_replicas(const struct inquiry *q,
 {
     bool is_exact =
         q->e->selector == META_ERASE_POLICY && !restored && !s->restored;
-    enum verdict verdict =
-        is_exact || !may_have_keys(q) ? CONFIRMED : search(q, s);
+    enum verdict verdict = is_exact || !link_erasure_may_reach(&q->rules, q->e)
+                               ? CONFIRMED
+                               : search(q, s);
 
     if (verdict != CONFIRMED) {
         return verdict;
@@ -434,7 +420,8 @@ static enum verdict judge_replicas(const struct inquiry *q,
     if (!s->is_godwit) {
         return SENT;
     }
-    return may_have_keys(q) ? search_uploads(q, s) : CONFIRMED;
+    return link_erasure_may_reach(&q->rules, q->e) ? search_uploads(q, s)
+                                                   : CONFIRMED;
 }
 
 /* The order matters: a version leaves the other site's backlog only when it is
@@ -482,7 +469,8 @@ static int judge_later_link(struct inquiry *q, struct err *err)
     if (left) {
         s->verdict = INCOMPLETE;
     } else if (rc == 0 && s->client != NULL) {
-        s->verdict = may_have_keys(q) ? search(q, s) : NONE;
+        s->verdict =
+            link_erasure_may_reach(&q->rules, q->e) ? search(q, s) : NONE;
     }
     if (rc == 0 && s->verdict <= CONFIRMED) {
         s3_client_free(s->client);
