@@ -21,6 +21,7 @@
 #include "store/remotes/links/link_check.h"
 #include "store/remotes/links/link_receipt.h"
 #include "store/remotes/links/link_rights.h"
+#include "store/remotes/links/link_sharing.h"
 
 #define LOOK_MIN_MS 50 /* between looks at a running check; it doubles */
 #define LOOK_MAX_MS 1000
@@ -31,6 +32,7 @@ struct options {
     bool removals;
     bool expiry;
     bool both;
+    bool shared;
     uint64_t rate;
     char *hours;
     bool force;
@@ -49,6 +51,9 @@ static const struct config_row table[] = {
         "both", both,
         "add: replicate in both directions, including permanent deletions. The "
         "other store must run Godwit, and must have this store as a remote."),
+    CLI_FLAG("shared", shared,
+             "add: accept a destination to which another bucket sends the same "
+             "keys, although the objects of one then replace the other's."),
     CLI_ROW(struct options, "rate", SIZE, rate, NULL, 0, INT64_MAX, "SIZE",
             "add: send at most this many bytes a second, such as 10MiB; "
             "0 means no limit."),
@@ -387,11 +392,12 @@ static int put_rules(const struct options *o, struct s3_client *client,
 {
     const struct http_header headers[] = {
         {LINK_RIGHTS_TRY_HEADER, "true"},
+        {LINK_SHARING_HEADER, o->shared ? "true" : "false"},
         {REPLICA_EXPIRY_HEADER, o->expiry ? "true" : "false"}};
     const struct s3_put p = {.bucket = bucket,
                              .content_type = "application/xml",
                              .headers = headers,
-                             .header_count = cli_is_given("expiry") ? 2 : 1,
+                             .header_count = cli_is_given("expiry") ? 3 : 2,
                              .body = {.data = rules->data, .size = rules->len}};
     struct http_response response = {0};
     const char *denied;

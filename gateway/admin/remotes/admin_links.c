@@ -1,4 +1,6 @@
 /* Linked buckets below /-/: GET /-/links, and POST /-/links/check. */
+#include <stdio.h>
+
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json/json_write.h"
@@ -12,6 +14,7 @@
 #include "store/remotes/links/link_check.h"
 #include "store/remotes/links/link_receipt.h"
 #include "store/remotes/links/link_remote.h"
+#include "store/remotes/links/link_sharing.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
 
@@ -75,6 +78,30 @@ static void show_link(void *request, const struct link_backlog *l)
     json_write_end(w);
 }
 
+/* Warns if a new link of @bucket would share its destination. */
+static int warn_of_sharing(struct request *r, const char *bucket,
+                           struct err *err)
+{
+    struct s3_replication_rule rule = {
+        .prefix = (char *)admin_param_text(r, "prefix")};
+    struct s3_replication next = {.rules = &rule, .count = 1};
+    char other[META_BUCKET_MAX + 1];
+
+    snprintf(next.remote, sizeof next.remote, "%s",
+             admin_param_text(r, "remote"));
+    snprintf(next.bucket, sizeof next.bucket, "%s",
+             admin_param_text(r, "target"));
+    int rc = link_sharing_find(r->store, bucket, &next,
+                               &(struct s3_replication){}, other, err);
+
+    if (rc == 0 && other[0] != '\0') {
+        notices_add(r,
+                    "%s/%s is already the replica of %s; " LINK_SHARING_EFFECT,
+                    next.remote, next.bucket, other);
+    }
+    return admin_show_error(r, rc, err);
+}
+
 /* With ?review=BUCKET, only the link of that bucket. */
 int admin_links(struct request *r, struct err *err)
 {
@@ -92,6 +119,9 @@ int admin_links(struct request *r, struct err *err)
 
         rc = link_outlook_abandoned(r->store, review, &abandoned, err);
         notices_take_lines(r, &abandoned);
+    }
+    if (rc == 0 && admin_has(r, "target")) {
+        rc = warn_of_sharing(r, review, err);
     }
     if (rc != 0) {
         return rc;

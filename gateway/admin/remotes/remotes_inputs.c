@@ -99,7 +99,15 @@ ADMIN_INPUTS(AdminLinks,
     PARAMS(
         IN_TEXT("review", "Only this bucket"),
         IN_BOOLEAN("removal", "Give the notices that removing its link would",
-            .with = "review")));
+            .with = "review"),
+        IN_TEXT("remote", "Of a link that this bucket is to get",
+            .max = META_REMOTE_NAME_MAX, .with = "review"),
+        IN_TEXT("target",
+            "That link's destination. The answer has a notice if another "
+            "bucket sends the same keys there", .max = META_BUCKET_MAX,
+            .with = "remote"),
+        IN_TEXT("prefix", "That link's prefix", .max = META_KEY_MAX,
+            .with = "target")));
 
 ADMIN_INPUTS(AdminLinkCheck,
     PARAMS(

@@ -33,6 +33,7 @@
 #include "store/remotes/links/link_receipt.h"
 #include "store/remotes/links/link_remote.h"
 #include "store/remotes/links/link_rights.h"
+#include "store/remotes/links/link_sharing.h"
 #include "store/remotes/moves/move.h"
 #include "store/remotes/sites/site_state.h"
 #include "store/store.h"
@@ -266,6 +267,37 @@ static bool judge_remote(struct linking *l)
     return rc == 0 && judge_loop(l, there.site);
 }
 
+/* The way back has no operator who could accept it. Only root is sure to be
+ * allowed to know the other bucket's name. */
+static bool validate_sharing(struct linking *l)
+{
+    struct request *r = l->request;
+    const char *accepts = request_header(r, LINK_SHARING_HEADER);
+    char other[META_BUCKET_MAX + 1];
+    struct err err = {};
+
+    if (accepts != nullptr && !names_have(STRINGS("true", "false"), accepts)) {
+        return refuse(l, LINK_SHARING_HEADER ": must be true or false");
+    }
+    if (l->back != 0 || (accepts != nullptr && strcmp(accepts, "true") == 0)) {
+        return true;
+    }
+    int rc = link_sharing_find(r->store, r->bucket, &l->rules, &l->before,
+                               other, &err);
+
+    if (!request_ok(r, rc, &err)) {
+        return false;
+    }
+    return other[0] == '\0' ||
+           reply_refuse(
+               r, S3_InvalidRequest,
+               "%s/%s is already the replica of %s; " LINK_SHARING_EFFECT
+               ". Choose another destination, or accept that with godwit link "
+               "add --shared",
+               l->rules.remote, l->rules.bucket,
+               r->user != nullptr && r->user->root ? other : "another bucket");
+}
+
 /* A half that is left of a removed link has gone on queueing changes, deletions
  * included. The new link must not carry them, whichever side has that half. */
 static int drop_lone_half(struct linking *l, const struct link_back *back,
@@ -439,6 +471,7 @@ static bool prepare_link(struct linking *l)
     }
     if (!validate_expiry(l) || !judge_bucket(l) || !is_backlog_gone(l) ||
         (l->back != 0 && !find_way_back(l)) || !judge_remote(l) ||
+        !validate_sharing(l) ||
         (l->rules.options.both && l->back == 0 && !link_back(l))) {
         return false;
     }

@@ -127,7 +127,7 @@ def test_a_link_cannot_change_another_bucket(pair):
     assert link(intern, "scratch", "open", "payroll", "pay/2") == "AccessDenied"
     assert link(intern, "scratch", "open", "payroll", "other/") == "OK"
 
-    assert link(pair.root, "payroll", "open") == "OK"
+    pair.here.cli("link", "add", "payroll", "open", "--prefix", "", "--shared")
     assert "another bucket" in pair.state("scratch")["forbidden"]
     pair.root.s3.delete_bucket_replication(Bucket="scratch")
 

@@ -110,6 +110,22 @@ def test_link_add_keeps_what_it_does_not_name(ends):
     assert add("--prefix", "", "--no-removals", "--hours", "", "--rate", "0") == [False] * 4
 
 
+def test_two_buckets_send_the_same_keys_to_one_destination_only_if_that_is_accepted(ends):
+    def add(*options):
+        return here.cli("link", "add", second, f"godwit/{first}", *options, check=False, text=True)
+
+    here, _ = ends.new_bucket()
+    first = here.bucket["Bucket"]
+    here.link("godwit", "--prefix", "a/")
+    second = ends.new_bucket()[0].bucket["Bucket"]
+    refusal = f"godwit/{first} is already the replica of {first}"
+    assert refusal in add().stderr and refusal in add("--prefix", "a/b").stderr
+    assert add("--prefix", "b/").returncode == 0
+    assert refusal in add("--prefix", "").stderr
+    assert add("--prefix", "", "--shared").returncode == add("--rate", "1MiB").returncode == 0
+    here.cli("link", "add", first, "godwit", "--removals")
+
+
 def test_link_add_drops_no_destination_and_no_filter(ends):
     def refusal(*words):
         done = here.cli("link", "add", here.bucket["Bucket"], *words, check=False)

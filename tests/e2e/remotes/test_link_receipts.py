@@ -211,7 +211,7 @@ def test_a_check_spares_the_replicas_of_another_bucket_of_this_store(ends):
     here.bucket = other
     here.s3.create_bucket(**other, ObjectLockEnabledForBucket=True)
     here.put("early")
-    here.link(f"plain/{first['Bucket']}")
+    here.link(f"plain/{first['Bucket']}", "--shared")
     here.put("late")
     here.drain()
     here.bucket = first

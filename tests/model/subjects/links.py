@@ -65,7 +65,7 @@ def link_with_reading_key(w):
     name = w.ledger.name("unsent")
     w.store.order(f"{add_command(w, name, new_key(w, ['s3:Get*', 's3:List*']))} {w.remotes.accepts}")
     w.store.order(f"bucket add {name} --versioning on")
-    said = w.store.order(f"link add {name} {name}/{BUCKET}").said
+    said = w.store.order(f"link add {name} {name}/{BUCKET} --shared").said
     for command in f"link rm {name}", f"rb s3://{name}", f"remote rm {name}":
         w.store.order(command)
     if "s3:PutObject" not in said:
