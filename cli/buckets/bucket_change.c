@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cli/frame/answer.h"
-#include "cli/frame/warnings.h"
 #include "client/s3_client.h"
 #include "policy/decision.h"
 #include "store/identity/access.h"
@@ -125,7 +124,7 @@ int bucket_wishes_read(const struct bucket_words *words,
     return 0;
 }
 
-/* The store takes any key's name as a default, and then refuses each upload. */
+/* The store would refuse the key only after the plan's earlier steps. */
 int bucket_wishes_check(const struct bucket *b, const struct bucket_wishes *w,
                         struct err *err)
 {
@@ -140,13 +139,6 @@ int bucket_wishes_check(const struct bucket *b, const struct bucket_wishes *w,
     rc = answer_ask(b->client, "GET", "/-/master-keys", NULL, &a, err);
     key = answer_find(a.root, "keys?", "name", name);
     if (answer_is_out_of_reach(rc)) {
-        if (w->kms_key[0] != '\0') {
-            warnings_print("%s, so it is not checked that %s exists",
-                           rc == ERR_NOT_FOUND
-                               ? "this address does not list the keys"
-                               : "you may not list the keys",
-                           name);
-        }
         rc = 0;
     } else if (rc == 0 && key == NULL && strcmp(name, MASTER_S3) != 0) {
         rc = err_set(

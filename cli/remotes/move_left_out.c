@@ -124,7 +124,7 @@ static void find_quota(const struct move_bucket *b,
     free(json);
 }
 
-/* A bucket accepts a default key that does not exist. */
+/* A move sets the default key even if it does not exist. */
 static void find_default_key(const struct move_bucket *b)
 {
     struct s3_encryption e = {.kind = SSE_NONE};

@@ -15,6 +15,7 @@
 #include "cli/remotes/move_report.h"
 #include "client/s3_abilities.h"
 #include "client/s3_client.h"
+#include "store/documents/default_key.h"
 #include "store/documents/minio_lifecycle.h"
 #include "store/documents/s3_tags.h"
 #include "store/documents/s3_tree.h"
@@ -83,11 +84,27 @@ static void warn_of_strangers(const struct move_bucket *b, const char *policy)
     answer_free(&a);
 }
 
+/* Without its default, the bucket would store objects that lack the old store's
+ * protection. With it, the move waits until the key is created. */
+static int put_encryption(const struct move_bucket *b, const char *document,
+                          struct err *err)
+{
+    const struct http_header later = {DEFAULT_KEY_LATER_HEADER, "true"};
+    const struct s3_put p = {
+        .bucket = b->name, .headers = &later, .header_count = 1};
+
+    return s3_client_put_document_with(b->client, &p, "encryption", document,
+                                       err);
+}
+
 static int put_setting(const struct move_bucket *b, const char *sub,
                        const char *document, struct err *err)
 {
     if (document[0] == '\0') {
         return s3_client_delete_document(b->client, b->name, sub, err);
+    }
+    if (strcmp(sub, "encryption") == 0) {
+        return put_encryption(b, document, err);
     }
     if (strcmp(sub, "policy") == 0) {
         misspelt_policy(b->name, document, strlen(document));

@@ -32,6 +32,7 @@
 #include "meta/tables/events/event.h"
 #include "meta/tables/replication/command_link.h"
 #include "store/documents/config_judge.h"
+#include "store/documents/default_key.h"
 #include "store/documents/minio_rule_form.h"
 #include "store/documents/s3_encryption.h"
 #include "store/documents/s3_replication.h"
@@ -39,6 +40,7 @@
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/keys/master_keys.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
 
@@ -209,6 +211,40 @@ static bool ownership_fits(struct request *r, const struct buf *value)
     return good;
 }
 
+/* A default whose master key cannot be used would make every upload fail. The
+ * key "s3" is created at its first use. Returns false after an error reply. */
+static bool default_key_works(struct request *r, const struct buf *value)
+{
+    [[gnu::cleanup(meta_bucket_free)]] struct meta_bucket bucket = {};
+    const struct meta_config *c = &bucket.config[META_CONFIG_ENCRYPTION];
+    const char *later = request_header(r, DEFAULT_KEY_LATER_HEADER);
+    struct s3_encryption was, next;
+    struct err err = {};
+
+    if (!request_bucket(r, &bucket)) {
+        return false;
+    }
+    s3_encryption_read(c->value, c->len, &was);
+    s3_encryption_read(value->data, value->len, &next);
+    if (next.kind == SSE_NONE ||
+        (next.kind == was.kind && strcmp(next.name, was.name) == 0) ||
+        (later != nullptr && strcmp(later, "true") == 0)) {
+        return true;
+    }
+    const char *name = next.name[0] != '\0' ? next.name : MASTER_S3;
+    int rc = master_keys_check(r->store, name, true, &err);
+
+    if (rc == ERR_NOT_FOUND) {
+        return strcmp(name, MASTER_S3) == 0 ||
+               reply_refuse(r, S3_KMS_NotFoundException,
+                            "there is no master key %s; create it first", name);
+    }
+    if (rc == ERR_DENIED) {
+        return reply_refuse(r, S3_KMS_DisabledException, "%s", err.text);
+    }
+    return request_ok(r, rc, &err);
+}
+
 /* An empty @value removes the task. Returns false if an error reply was sent.
  */
 static bool task_fits(struct request *r, enum task_kind kind, struct buf *value)
@@ -228,6 +264,8 @@ static bool fits(struct request *r, const struct config *c, struct buf *value)
             return task_fits(r, TASK_EVENTS, value);
         case META_CONFIG_LIFECYCLE:
             return s3_expiry_validate(r, value) && s3_class_rules_fit(r, value);
+        case META_CONFIG_ENCRYPTION:
+            return default_key_works(r, value);
         case META_CONFIG_OWNERSHIP:
             return ownership_fits(r, value);
         case META_CONFIG_REPLICATION:

@@ -246,6 +246,23 @@ def test_the_default_of_a_bucket(s3, raw, bucket):
     assert raw.get(bucket, "parts").body == b"y" * 100
 
 
+def test_a_default_needs_a_key_that_works(server, s3, raw, bucket):
+    def put(**more):
+        s3.put_bucket_encryption(Bucket=bucket, ServerSideEncryptionConfiguration=default("aws:kms", bucket, **more))
+
+    with refused(400, "KMS.NotFoundException"):
+        put()
+    server.cli("kms", "add", bucket)
+    server.cli("kms", "disable", bucket)
+    with refused(400, "KMS.DisabledException"):
+        put()
+    assert shown(raw.put(bucket, "plain", b"x")) == {}
+    server.cli("kms", "enable", bucket)
+    put()
+    server.cli("kms", "disable", bucket)
+    put(bucket_key=True)  # the key that it has is no new mistake
+
+
 @pytest.mark.parametrize("rule, code", [
     ("", "MalformedXML"),
     ("<Rule/><Rule/>", "MalformedXML"),

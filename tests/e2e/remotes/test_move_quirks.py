@@ -258,6 +258,7 @@ def test_the_limits_and_the_default_key_of_another_godwit_are_named(make_server,
     old = make_server()
     old.client().create_bucket(Bucket="photos")
     old.cli("limit", "set", "s3://photos", "--bytes", "1GiB", "--objects", "7")
+    old.cli("kms", "add", "films")
     old.client().put_bucket_encryption(Bucket="photos", ServerSideEncryptionConfiguration={"Rules": [
         {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": "films"}}]})
     printed = Move(make_server(), old.endpoint, old.credentials, tmp)("start")

@@ -135,7 +135,7 @@ def test_the_s3_address_serves_the_settings_of_s3_and_says_where_the_rest_is(mak
     store.cli("bucket", "add", "plain")
     store.cli("bucket", "set", "plain", "--encryption", "on")
     assert store.client().put_object(Bucket="plain", Key="a", Body=b"1")["ServerSideEncryption"] == "AES256"
-    assert "it is not checked that other exists" in store.cli("bucket", "add", "named", "--kms-key", "other").stderr.decode()
+    assert b"no master key other" in store.cli("bucket", "set", "plain", "--kms-key", "other", check=False).stderr
     for command in ["status"], ["user", "ls"], ["bucket", "set", "plain", "--compression", "on"]:
         done = store.cli(*command, check=False)
         assert done.returncode != 0 and b"only at the address of its option --admin-listen" in done.stderr, command
