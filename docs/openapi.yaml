@@ -1195,6 +1195,9 @@ paths:
       parameters:
         - {name: review, in: query, description: "Only this bucket", schema: {type: string}}
         - {name: removal, in: query, allowEmptyValue: true, description: "Give the notices that removing its link would. Only with review", schema: {type: boolean}}
+        - {name: remote, in: query, description: "Of a link that this bucket is to get. Only with review", schema: {type: string, maxLength: 63}}
+        - {name: target, in: query, description: "That link's destination. The answer has a notice if another bucket sends the same keys there. Only with remote", schema: {type: string, maxLength: 63}}
+        - {name: prefix, in: query, description: "That link's prefix. Only with target", schema: {type: string, maxLength: 1024}}
       responses:
         "200":
           description: "docs/operate/LINKS.md"
@@ -1826,6 +1829,7 @@ paths:
         - {name: device, in: query, schema: {type: string, maxLength: 1024}}
         - {name: reason, in: query, schema: {type: string, maxLength: 1024}}
         - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would erase", schema: {type: boolean}}
+        - {name: preview, in: query, description: "That member of a dry run's first slice. The answer is 412 if the erasure would cover a later version, upload or link. Not with dry-run", schema: {type: string}}
         - {name: names, in: query, description: "How many versions to name, if the caller has s3:ListBucketVersions. Only with dry-run", schema: {type: integer, minimum: 0, maximum: 1000}}
         - {name: slice, in: query, description: "Look at so many versions, and at the rest of the last one's key. Any counts are then of these. Unless the answer's slice_next is empty, more follow. Only with dry-run", schema: {type: integer, minimum: 1}}
         - {name: slice-after, in: query, description: "The slice_next of the previous answer. Only with dry-run", schema: {type: string, maxLength: 1024}}
@@ -1847,6 +1851,7 @@ paths:
                       moves: {type: integer, description: "1 while the bucket is moved in, so that more may be covered"}
                       only_replicas: {type: boolean, description: "The key has no version here, but the remote of the bucket's link may have one"}
                       keeping_devices: {type: integer, description: "Devices whose kept recordings it would reach, if any"}
+                      preview: {type: string, description: "For the parameter of that name"}
                       slice_next: {type: string}
                       names: {type: array, items: {type: object, required: [key, bytes, modified_ms, delete_marker, postponed]}}
         "400": {$ref: "#/components/responses/Error"}
@@ -1962,13 +1967,13 @@ paths:
                 sealed_prefix: {type: string, description: "With the defaults of a group that seals names: the group's prefix, the device's sealed name and /"}
                 expires_ms: {type: integer, minimum: 1, maximum: 31536000000, default: 3600000, description: "How long the code is valid"}
                 bucket: {type: string}
-                prefix: {type: string, description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device's name and / are added"}
+                prefix: {type: string, description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device gets PREFIX/NAME/"}
                 seal: {type: string, description: "end-to-end, age or cluster"}
                 names: {type: boolean, description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}
                 read: {type: boolean}
                 write_only: {type: boolean, description: "Allow no deletions. The bucket needs versioning"}
                 recipients: {type: array, items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}
-                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device's name and / are added"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
+                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device gets PREFIX/NAME/"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
       responses:
         "200":
           description: The code is shown this once
@@ -2035,6 +2040,7 @@ paths:
         - {name: name, in: query, description: "Give one of name, group and all", schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
         - {name: all, in: query, schema: {type: boolean}}
+        - {name: dry-run, in: query, allowEmptyValue: true, description: "Change nothing. The answer has the warning, and as its member policy what the device would follow. Only with name", schema: {type: boolean}}
         - {name: share, in: query, description: "Roll the policy out to this percentage of the group. With an empty patch it is the present one, which 0 withdraws. Only with group", schema: {type: integer, minimum: 0, maximum: 100}}
         - {name: tolerate, in: query, description: "The rollout halts if a higher percentage of the devices that it has reached fail or fall silent. Only with share", schema: {type: integer, minimum: 0, maximum: 100, default: 10}}
       requestBody:
@@ -2062,6 +2068,7 @@ paths:
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: group, in: query, description: "Without one, the device leaves its group", schema: {type: string}}
+        - {name: dry-run, in: query, allowEmptyValue: true, description: "Change nothing. The answer has the warning, and as its member policy what the device would follow", schema: {type: boolean}}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         "404": {$ref: "#/components/responses/Error"}
@@ -2197,13 +2204,13 @@ paths:
               properties:
                 name: {type: string}
                 bucket: {type: string}
-                prefix: {type: string, description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device's name and / are added"}
+                prefix: {type: string, description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device gets PREFIX/NAME/"}
                 seal: {type: string, description: "end-to-end, age or cluster"}
                 names: {type: boolean, description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}
                 read: {type: boolean}
                 write_only: {type: boolean, description: "Allow no deletions. The bucket needs versioning"}
                 recipients: {type: array, items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}
-                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device's name and / are added"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
+                merge: {type: object, additionalProperties: false, properties: {bucket: {type: [string, "null"]}, prefix: {type: [string, "null"], description: "A device without one has the whole bucket. Unless that has versioning, no two living devices' may overlap. A group's must not be empty, and each device gets PREFIX/NAME/"}, seal: {type: [string, "null"], description: "end-to-end, age or cluster"}, names: {type: [boolean, "null"], description: "Seal the names of objects. The prefix must then be sealed, and a group's must end in /"}, read: {type: [boolean, "null"]}, write_only: {type: [boolean, "null"], description: "Allow no deletions. The bucket needs versioning"}, recipients: {type: [array, "null"], items: {type: string}, description: "One to seven public keys of age, but none with the seal cluster"}}, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
     delete:

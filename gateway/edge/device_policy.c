@@ -605,6 +605,19 @@ static int make_command(struct round *w, const struct meta_device *d,
 
 /* ---- one device ---- */
 
+static void write_planned(const struct buf *settings, struct json_writer *w)
+{
+    struct json_tree *tree = json_tree_of((const char *)settings->data);
+    struct json_tree *document =
+        json_tree_of(json_text_or(json_tree_root(tree), "policy.document", ""));
+    char *policy = copy_value(document, "policy", "{}");
+
+    json_write_raw(w, "policy", "%s", policy);
+    free(policy);
+    json_tree_free(document);
+    json_tree_free(tree);
+}
+
 /* Returns ERR_PRECONDITION if the device has changed since @d was read. */
 static int try_change(struct request *r, const struct meta_device *d,
                       const struct device_change *change, uint64_t *version,
@@ -614,7 +627,9 @@ static int try_change(struct request *r, const struct meta_device *d,
     struct buf settings = {0};
     int rc = make_command(&w, d, &settings, version, err);
 
-    if (rc == 0 && r->command.len > 0) {
+    if (rc == 0 && change->dry_run != nullptr) {
+        write_planned(&settings, change->dry_run);
+    } else if (rc == 0 && r->command.len > 0) {
         rc = request_propose_wait(r, NULL, err);
     }
     if (rc == 0) {

@@ -43,6 +43,9 @@ struct device_change {
     const struct json_node *report; /* that has come, but is not stored yet */
     const struct device_row *row;   /* see device_policy_replace */
     struct ended *ended; /* learns what the change ends; may be NULL */
+    /* If set, device_policy_change stores nothing, and writes the member
+     * "policy" here, with what the device would follow. */
+    struct json_writer *dry_run;
 };
 
 /* Checks a policy as edge_policy_read does, but always with ERR_BAD_INPUT. */

@@ -10,6 +10,7 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "crypto/digest.h"
 #include "crypto/seal/seal_name.h"
 #include "crypto/tls/pki.h"
@@ -98,6 +99,19 @@ static int validate_place(struct store *store, const char *name,
     return stays ? 0 : device_prefix_validate_group(store, &p, err);
 }
 
+/* Returns @t's prefix as a folder, which the caller frees. A group with the
+ * terms @old keeps the prefix that it has, because its devices are below it. */
+static char *folder_of(const struct device_terms *t, const char *old)
+{
+    struct json_tree *tree = json_tree_of(old);
+    const bool stays = t->prefix[0] == '\0' || t->names ||
+                       text_ends(t->prefix, "/") ||
+                       json_is_text(json_tree_root(tree), "prefix", t->prefix);
+
+    json_tree_free(tree);
+    return mem_printf("%s%s", t->prefix, stays ? "" : "/");
+}
+
 /* Appends the terms that the request gives a group with the terms @old. */
 static int read_terms(struct request *r, const char *name, const char *old,
                       struct buf *out, struct err *err)
@@ -120,6 +134,9 @@ static int read_terms(struct request *r, const char *name, const char *old,
             rc = device_terms_take(&t, m, err);
         }
     }
+    char *folder = folder_of(&t, old);
+
+    t.prefix = folder;
     if (rc == 0) {
         rc = check_terms(r->store, name, &t, err);
     }
@@ -129,6 +146,7 @@ static int read_terms(struct request *r, const char *name, const char *old,
     if (rc == 0) {
         device_terms_put(&t, out);
     }
+    free(folder);
     json_tree_free(merged);
     return rc;
 }
@@ -324,8 +342,8 @@ static void note_cancelled_code(struct request *r, const struct meta_device *d,
         !device_setting_is(d, "group", group)) {
         notices_add(
             r,
-            "the enrolment code of %s is cancelled, because the device has "
-            "left its group; godwit edge enroll prints a new one",
+            "the enrolment code of %s is cancelled, because the device "
+            "leaves its group; godwit edge enroll prints a new one",
             d->name);
     }
 }
@@ -334,8 +352,10 @@ static void note_cancelled_code(struct request *r, const struct meta_device *d,
 int admin_device_move(struct request *r, struct err *err)
 {
     struct ended ended = {.fields = NULL};
-    const struct device_change change = {.ended = &ended,
-                                         .group = admin_param_text(r, "group")};
+    const struct device_change change = {
+        .ended = &ended,
+        .group = admin_param_text(r, "group"),
+        .dry_run = admin_boolean(r, "dry-run") ? r->json : nullptr};
     struct meta_device d = {.policy = NULL};
     uint64_t version;
     int rc = admin_device_find(r, admin_param(r, "name"), &d, err);
@@ -351,6 +371,8 @@ int admin_device_move(struct request *r, struct err *err)
     }
     if (rc == 0) {
         note_cancelled_code(r, &d, change.group);
+    }
+    if (rc == 0 && change.dry_run == nullptr) {
         rc = device_policy_renew(r, d.name, &ended, err);
     }
     ended_finish(&ended, r->json);

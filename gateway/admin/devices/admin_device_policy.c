@@ -391,7 +391,9 @@ static int validate_rights(struct request *r, struct err *err)
 int admin_device_policy(struct request *r, struct err *err)
 {
     struct ended ended = {.fields = NULL};
-    struct device_change change = {.ended = &ended};
+    struct device_change change = {
+        .ended = &ended,
+        .dry_run = admin_boolean(r, "dry-run") ? r->json : nullptr};
     const struct json_node *body, *given;
     struct json_tree *tree;
     struct buf lines = {0};
@@ -423,7 +425,7 @@ int admin_device_policy(struct request *r, struct err *err)
         redact_names_warn(&lines, json_at(given, "redact"));
         rc = set_for_target(r, &change, err);
     }
-    if (rc == 0 &&
+    if (rc == 0 && change.dry_run == nullptr &&
         (json_at(given, "keep") != NULL || json_at(given, "gather") != NULL)) {
         warn_of_keep(r, given);
     }

@@ -13,6 +13,9 @@ constexpr uint64_t CODE_USES_MAX = 1'000'000;
 constexpr uint64_t HOUR_MS = 3'600'000;
 
 #define NAME IN_REQUIRED("name", "")
+#define DRY_RUN                                                              \
+    "Change nothing. The answer has the warning, and as its member policy " \
+    "what the device would follow"
 #define CODE_EXPIRES                                         \
     IN_NUMBER("expires_ms", "How long the code is valid", 1, \
               365 * 24 * HOUR_MS, .otherwise = HOUR_MS)
@@ -29,7 +32,7 @@ constexpr uint64_t HOUR_MS = 3'600'000;
         IN_TEXT("prefix",                                                      \
                 "A device without one has the whole bucket. Unless that has "  \
                 "versioning, no two living devices' may overlap. A group's "   \
-                "must not be empty, and each device's name and / are added",   \
+                "must not be empty, and each device gets PREFIX/NAME/",        \
                 __VA_ARGS__),                                                  \
         IN_TEXT("seal", "end-to-end, age or cluster", __VA_ARGS__),            \
         IN_BOOLEAN("names",                                                    \
@@ -86,7 +89,8 @@ ADMIN_INPUTS(AdminDeviceApprove,
 ADMIN_INPUTS(AdminDeviceMove,
     PARAMS(
         NAME,
-        IN_TEXT("group", "Without one, the device leaves its group")));
+        IN_TEXT("group", "Without one, the device leaves its group"),
+        IN_BOOLEAN("dry-run", DRY_RUN)));
 
 ADMIN_INPUTS(AdminDeviceHandover,
     MEMBERS(
@@ -100,6 +104,7 @@ ADMIN_INPUTS(AdminDevicePolicy,
         IN_TEXT("name", "Give one of name, group and all"),
         IN_TEXT("group", ""),
         IN_BOOLEAN("all", "", .needs_value = true),
+        IN_BOOLEAN("dry-run", DRY_RUN, .with = "name"),
         IN_NUMBER("share",
             "Roll the policy out to this percentage of the group. With an "
             "empty patch it is the present one, which 0 withdraws", 0, 100,

@@ -138,7 +138,7 @@ def test_a_device_that_leaves_a_group_loses_its_unused_code(store, acme, root, t
 
 
 def test_no_name_leads_into_the_prefix_of_another_group(store, acme, root, tmp_path):
-    groups = {"eastern": "acme/east/", "short": "site1", "long": "site10/"}
+    groups = {"eastern": "acme/east/", "short": "site/", "long": "site/0/"}
     for group, prefix in groups.items():
         edge(store, "group", group, "--bucket", "sensors", "--prefix", prefix, "--recipient", AGE)
     for who, name, group in (acme, "east", "acme"), (root, "0", "short"):
