@@ -391,6 +391,9 @@ static void check_resource(const struct statement *s, const char *arn,
     } else if (arn[end] != '\0') {
         m.flaw = "matches only keys that end in white space";
         m.meant = meant = mem_strndup(arn, end);
+    } else if (text_ends(arn, "/ *")) {
+        m.flaw = "matches only names that begin with a space";
+        m.meant = meant = mem_printf("%.*s*", (int)(end - strlen(" *")), arn);
     } else if (protects && at[len] == '/' &&
                strncmp(at, at + len + 1, len + 1) == 0) {
         m.flaw = "has the bucket's name twice";

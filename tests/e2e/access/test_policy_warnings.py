@@ -100,6 +100,7 @@ def refusal(store, text):
     *((statement("Deny", "s3:*", arn(name)), "has a name that no bucket can have")
       for name in ("b ", "b /*", " b*", "Photos/*", "a_b", "/b/*")),
     (statement("Deny", "s3:*", arn("b/* ")), f'end in white space; write "{arn("b/*")}"'),
+    (statement("Deny", "s3:*", arn("b/a/ *")), f'begin with a space; write "{arn("b/a/*")}"'),
     (statement("Deny", "s3:*", arn("logs/logs/a/*")), f'name twice; write "{arn("logs/a/*")}"')])
 def test_a_protection_that_cannot_work_is_refused(store, bad, reason):
     assert reason in refusal(store, document(bad))
