@@ -257,18 +257,22 @@ export const settingNotices = (query) => admin("GET", "console/warnings", query)
   .then((answer) => answer.notices, () => ["the warnings about this change could not be loaded"]);
 
 const SLICE_VERSIONS = 100_000; // take about a second
+const SLICES_AT_ONCE = 10; // a request that walks more twice may outlast a proxy's patience
 
 // A dry run. It is asked for in slices, because a large bucket takes longer than a proxy waits.
 // The members @counts are added up, and "names" are gathered up to query.names.
+// "isLarge" says that no single request could repeat it.
 /** @param {string} name @param {any} query @param {string[]} counts @param {string} [body] */
 export async function dryRun(name, query, counts, body) {
-  let all;
+  let all, slices = 0;
   do {
     const part = await admin("POST", name, { ...query, "dry-run": "", slice: SLICE_VERSIONS,
       ...all && { "slice-after": all.slice_next } }, { body });
     if (all) {
       for (const member of counts) part[member] = (part[member] ?? 0) + (all[member] ?? 0);
       part.notices = [...new Set([...all.notices ?? [], ...part.notices ?? []])];
+      part.preview = all.preview;
+      part.isLarge = ++slices >= SLICES_AT_ONCE;
       part.names &&= [...all.names, ...part.names].slice(0, query.names);
     }
     all = part;

@@ -3,12 +3,12 @@
 import { admin, adminMaybe, all, may, parseXml, s3, saveSetting, setting, settingNotices, text,
   unchanged, xml, xmlText } from "./api.js";
 import { remove, tabs, usageOf, visibleBuckets } from "./buckets.js";
-import { ask, badge, button, card, choice, Declined, div, facts, field, h, hint, notice, pageOf,
+import { ask, badge, button, card, choice, div, facts, field, h, hint, notice, pageOf,
   panel, para, report, small, table, told, warnings } from "./dom.js";
 import { some, span } from "./format.js";
 import { notifications } from "./notify.js";
 import { bucketPolicy } from "./policy.js";
-import { modeField } from "./retention.js";
+import { confirmCompliance, modeField } from "./retention.js";
 import { cors, lifecycle, tags } from "./rules.js";
 
 const PRINCIPALS_SHOWN = 100; // a fleet can have thousands of devices
@@ -51,9 +51,9 @@ async function lock(bucket, isSet) {
   const now = (name) => text(config, "Rule", "DefaultRetention", name);
   const unit = now("Years") ? "Years" : "Days";
   const save = async ({ mode, period, unit }) => {
-    if (period && mode === "COMPLIANCE" && !await ask({ title: "Use compliance mode?",
-      verb: "Use it", danger: true, act: () => true,
-      body: warnings(await settingNotices({ compliance: period, unit })) })) throw new Declined();
+    if (period && mode === "COMPLIANCE") {
+      await confirmCompliance(await settingNotices({ compliance: period, unit }));
+    }
     await unchanged(loaded, setting(bucket, "object-lock"));
     await saveSetting(bucket, "object-lock", xml("ObjectLockConfiguration",
       xmlText("ObjectLockEnabled", "Enabled"), period && xml("Rule", xml("DefaultRetention",
@@ -136,6 +136,11 @@ function limits(bucket, usage) {
     field("Objects", { name: "objects", type: "number", min: 0,
       value: usage.max_objects || "" })],
   act: async (form) => {
+    for (const [label, typed] of [["Size", form.gib], ["Objects", form.objects]]) {
+      if (typed && Number(typed) === 0) {
+        throw new Error(`${label}: a limit must be above 0. To stop uploads, deny them in the bucket policy.`);
+      }
+    }
     await unchanged(usage, (await visibleBuckets({ bucket }))[0]?.usage, ["max_bytes", "max_objects"]);
     await admin("POST", "limits",
       { bucket, bytes: Math.ceil(form.gib * GIB), objects: Number(form.objects) });

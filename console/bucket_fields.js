@@ -12,6 +12,26 @@ export const namesIn = (words) => words.split(/[\s,]+/).filter(Boolean);
 const visibleNames = () => visibleBuckets({}).then(namesOf, () => /** @type {string[]} */ ([]));
 
 /**
+ * The names in the field "Other buckets", which may have wildcards and variables.
+ * @param {string} words
+ */
+export function bucketsIn(words) {
+  const wrong = namesIn(words).find((name) => !/^([a-z\d.*?-]|\$\{[^}]+})+$/.test(name));
+  if (wrong) throw new Error(`Other buckets: no bucket can be called ${wrong}. A folder goes under Prefix.`);
+  return namesIn(words);
+}
+
+/** @type {[RegExp, string][]} */
+const PREFIX_SLIPS = [[/^\s|\s$/, "the space at its beginning or end"],
+  [/^s3:\//, "s3:// and the bucket's name"], [/^\//, "the / at its beginning"], [/\*$/, "the * at its end"]];
+
+/** Throws if a typed prefix would miss the names that it is meant for. */
+export function validatePrefix(prefix = "") {
+  const slip = PREFIX_SLIPS.find(([pattern]) => pattern.test(prefix));
+  if (slip) throw new Error(`Prefix: only names that begin with exactly “${prefix}” match. Leave out ${slip[1]}.`);
+}
+
+/**
  * One of `names`, or another name. Either way, the form has it as `name`.
  * @param {{ label: string, name: string, names: string[], now?: string, other: string,
  *   about: string }} what `other` is the last choice, and `about` stands below a typed name

@@ -2,8 +2,7 @@
 
 import { pathOf, send } from "./api.js";
 import { tabs } from "./buckets.js";
-import { aside, big, button, card, div, empty, h, hint, pageOf, para, small, table, told
-  } from "./dom.js";
+import { aside, big, button, card, div, empty, h, hint, pageOf, para, small, table } from "./dom.js";
 import { count, end, kept, size, some } from "./format.js";
 
 const PAGES = 10; // of a thousand versions, before somebody says to go on
@@ -60,11 +59,7 @@ export async function show([bucket, prefix = ""], signal) {
   const body = div("two-thirds");
   const names = h("div", { class: "stack", tabindex: "-1" });
   const far = h("p", { class: "hint", role: "status" });
-  const on = button("Continue", async () => {
-    on.disabled = true;
-    await look().catch(told);
-    on.disabled = false;
-  });
+  const on = button("Continue", () => look());
   let next, chosen, looked = 0;
 
   function open(title, list) {

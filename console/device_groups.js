@@ -1,7 +1,7 @@
 // Groups of devices, and the terms on which a device or a group delivers.
 
 import { admin, may, separateS3Address, stored, vacant } from "./api.js";
-import { bucketField } from "./bucket_fields.js";
+import { bucketField, validatePrefix } from "./bucket_fields.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
 import { ask, big, button, card, changed, check, choice, command, crumbs, div, drawnFrom, empty,
   facts, field, h, head, hint, live, pageOf, para, redraw, sure, told, warn } from "./dom.js";
@@ -53,6 +53,7 @@ export function termsOf({ name, bucket, prefix, seal, recipients, read }) {
   if (/AGE-SECRET-KEY/i.test(recipients)) {
     throw new Error("That is a private key, and it was not sent. Give the public key (age1…).");
   }
+  validatePrefix(prefix);
   return JSON.stringify({ name, bucket, seal, prefix: prefix || `${name}/`, read: Boolean(read),
     recipients: recipients.split(/\s+/).filter(Boolean) });
 }

@@ -3,8 +3,8 @@
 
 import { admin, may, send, unchanged } from "./api.js";
 import { editText, parseJson } from "./document.js";
-import { ask, button, choice, Declined, div, facts, field, h, hint, panel, report, small,
-  warn } from "./dom.js";
+import { ask, button, caution, choice, confirmed, div, facts, field, h, hint, panel, report, small,
+  warn, warnings } from "./dom.js";
 import { period } from "./format.js";
 
 /** @typedef {[path: string, label: string, kind?: string | string[]]} Field */
@@ -122,6 +122,48 @@ function review(before, after) {
         `. A device that runs out of space drops what is older than ${period(JSON.parse(is.get(p) ?? ""))}.`)));
 }
 
+/** @param {unknown} value */
+const isObject = (value) => value?.constructor === Object;
+
+/**
+ * The JSON Merge Patch that turns `before` into `after`.
+ * @param {any} before @param {any} after @returns {object}
+ */
+const patchOf = (before, after) => Object.fromEntries(Object.keys({ ...before, ...after }).flatMap((name) => {
+  const [was, is] = [before[name], after[name]];
+  if (!isObject(was) || !isObject(is)) {
+    return JSON.stringify(was) === JSON.stringify(is) ? [] : [[name, is ?? null]];
+  }
+  const inner = patchOf(was, is);
+  return Object.keys(inner).length > 0 ? [[name, inner]] : [];
+}));
+
+/**
+ * A device gets only the changed fields, so that it follows its group in the others. Only the server
+ * knows what then applies. The body is undefined if there is nothing to send.
+ * @param {{ name?: string, group?: string }} whose @param {object} policy @param {object} next
+ * @returns {Promise<{ body?: string, result: object, notices?: string[] }>}
+ */
+async function plan(whose, policy, next) {
+  if (whose.group || !isObject(next)) return { body: JSON.stringify(next), result: next };
+  const merge = patchOf(policy, next);
+  if (Object.keys(merge).length === 0) return { result: policy };
+  const body = JSON.stringify(Object.keys(next).length > 0 ? { merge } : {});
+  const answer = await admin("POST", "devices/policy", { ...whose, "dry-run": "" }, { body });
+  return { body, result: answer.policy, notices: answer.notices };
+}
+
+/**
+ * Names the values that apply although the user has not asked for them.
+ * @param {object} asked @param {object} result
+ */
+function ofGroup(asked, result) {
+  const wanted = new Map(leaves(asked));
+  const paths = leaves(result).filter(([path]) => !wanted.has(path)).map(([path]) => path);
+  return paths.length > 0 && caution(`The group's policy sets ${paths.join(", ")}. ` +
+    "A device can have another value there, but not none.");
+}
+
 /**
  * @param {{ name?: string, group?: string }} whose
  * @param {object} policy
@@ -131,19 +173,21 @@ function review(before, after) {
 export function policyCard(whose, policy, effect, reread) {
   /** @param {object} next */
   async function commit(next) {
-    if (!await ask({ title: "Save this policy?", body: [review(policy, next), hint(effect),
+    const { body, result, notices } = await plan(whose, policy, next);
+    await confirmed({ title: "Save this policy?", danger: false, body: [review(policy, result),
+      ofGroup(next, result), warnings(notices), hint(effect),
       whose.group && field("Roll it out to this percentage of the devices (optional)",
         { name: "share", type: "number", min: 1, max: 100 }, "A rollout halts if its devices fail or fall silent.")],
-      act: async ({ share }) => {
-        await unchanged(policy, reread());
-        await admin("POST", "devices/policy", share ? { ...whose, share } : whose, { body: JSON.stringify(next) });
-      } })) throw new Declined();
-    return "The policy was saved. A device gets it with its next report.";
+    act: async ({ share }) => {
+      await unchanged(policy, reread());
+      if (body) await admin("POST", "devices/policy", share ? { ...whose, share } : whose, { body });
+    } });
+    return body ? "The policy was saved. A device gets it with its next report." : "The policy stays as it is.";
   }
   const form = () => {
     const draft = structuredClone(policy);
     return ask({ title: "Edit the policy", verb: "Review", wide: true, act: () => commit(draft),
-      body: [hint("An empty field leaves the choice to the device. Members without a field, ",
+      body: [hint("An empty field leaves the choice to the device, or to its group. Members without a field, ",
         "such as classes, stay as they are; edit those as JSON."),
       SECTIONS.map(([title, fields]) => [h("h3", {}, title), inputs(draft, fields)]),
       ruleList(draft, "Gather", GATHER, "With the default wait of 1m, a reading a minute is not " +

@@ -6,9 +6,9 @@ import { allGroups, keyList, readers, showCode, tabs, termFields, termsOf, warnO
   from "./device_groups.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
 import { approveButton, isWaiting, waitingCard } from "./device_waiting.js";
-import { aside, ask, badge, big, button, card, caution, changed, choice, crumbs, Declined, div,
-  drawnFrom, empty, facts, field, h, head, hint, live, notice, pageOf, para, redraw, sure, table, told }
-  from "./dom.js";
+import { aside, ask, badge, big, button, card, caution, changed, choice, confirmed, crumbs, Declined,
+  div, drawnFrom, empty, facts, field, h, head, hint, live, notice, pageOf, para, redraw, sure, table,
+  told, warnings } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 import { adminAll, ROWS } from "./pages.js";
 import { parcelCard } from "./parcels.js";
@@ -108,7 +108,12 @@ async function move(d) {
       d.settings.group), "The device keeps its bucket, prefix and recipients. Unless it has a " +
       "policy of its own, the new group's policy replaces the old group's. To give it to another " +
       "owner, run “godwit edge move” with the signing key."),
-    act: ({ group }) => admin("POST", "devices/move", { name: d.name, group }) })) changed();
+    act: async ({ group }) => {
+      const send = (more) => admin("POST", "devices/move", { name: d.name, group, ...more });
+      const { notices } = await send({ "dry-run": "" });
+      await (notices ? confirmed({ title: `Move ${d.name} ${group ? `to ${group}` : "out of its group"}?`,
+        verb: "Move", body: warnings(notices), act: () => send() }) : send());
+    } })) changed();
 }
 
 const get = (name, signal) => admin("GET", "devices", { name }, { signal });
@@ -207,8 +212,8 @@ async function summary(d, now, signal) {
 
 const policyPart = (d) => drawnFrom(d.settings.policy,
   policyCard({ name: d.name }, policyOf(d),
-    "A device with a policy of its own follows no group's, but still redacts what its group and its bucket do. " +
-    "An empty policy returns it to its group's.",
+    "Only the changed fields become the device's own, and an empty policy removes all of those. " +
+    "It still redacts what its group and its bucket do.",
     () => storedPolicy(d.name)));
 
 async function one(name, signal) {

@@ -2,6 +2,7 @@
 // raw document one click away, and a review of the consequences before anything is saved.
 
 import { may, unchanged } from "./api.js";
+import { validatePrefix } from "./bucket_fields.js";
 import { ask, button, Declined, h, hint, panel, report, small, table, told, warnings } from "./dom.js";
 
 /** @typedef {Record<string, string>} Form */
@@ -49,7 +50,7 @@ export function editor(kind, current) {
    */
   async function commit(document, prefix = "") {
     const review = await kind.review(kind.read(document), rules, document);
-    if (/^(\/|s3:\/)/.test(prefix) || syntax === "XML" && prefix.includes("*")) {
+    if (syntax === "XML" && prefix.includes("*")) {
       review.body.push(warnings([`only names that begin with exactly “${prefix}” match`]));
     }
     if (!await ask({ title: "Save these changes?", ...review,
@@ -61,6 +62,7 @@ export function editor(kind, current) {
     const body = await kind.fields(old);
     return !body ? raw() : ask({ title: `${old ? "Edit" : "Add a"} ${noun}`, verb: "Review", body,
       act: async (/** @type {Form} */ typed) => {
+        validatePrefix(typed.prefix);
         const form = await kind.resolve?.(typed) ?? typed;
         const made = /** @type {Rule[]} */ ([kind.build(form, old)].flat());
         return commit(kind.write(old ? rules.flatMap((r) => r === old ? made : [r])

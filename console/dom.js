@@ -67,11 +67,43 @@ export const icon = (name) =>
 const DESTROYS = /^(Delete|Remove|Revoke|Erase)\b/;
 const styleOf = (label, kind) => DESTROYS.test(label) ? `${kind} destroys` : kind;
 
+// The second click of a double click may hit whatever the first has put under the pointer.
+let clickBeganWork = false;
+addEventListener("click", (event) => {
+  clickBeganWork &&= event.detail > 1;
+  if (!clickBeganWork) return;
+  event.preventDefault();
+  event.stopImmediatePropagation();
+}, true);
+
+/**
+ * A handler for a button or a form. While the promise of `act` is pending, the button does nothing.
+ * @param {(event: Event) => unknown} act
+ */
+export const once = (act) => (/** @type {any} */ event) => {
+  const control = event.submitter ?? event.currentTarget;
+  event.preventDefault();
+  clickBeganWork = Boolean(control.ariaDisabled);
+  if (clickBeganWork) return;
+  const work = act(event);
+  if (!(work instanceof Promise)) return;
+  clickBeganWork = true;
+  control.ariaDisabled = "true"; // a disabled button would lose the focus
+  work.catch(told).finally(() => { control.ariaDisabled = null; });
+};
+
+/** A copy of `node` in which no button is at work. @param {any} node */
+function atRest(node) {
+  const copy = node.cloneNode(true);
+  for (const control of [copy, ...copy.querySelectorAll?.("button") ?? []]) control.ariaDisabled = null;
+  return copy;
+}
+
 export const button = (label, onclick, kind = "") =>
-  h("button", { type: "button", class: styleOf(label, kind), onclick }, label);
+  h("button", { type: "button", class: styleOf(label, kind), onclick: once(onclick) }, label);
 // One of many that look alike: its name says @of what it is.
 export const small = (label, of, onclick) => h("button", { type: "button",
-  class: styleOf(label, "small"), "aria-label": `${label} ${of}`, onclick }, label);
+  class: styleOf(label, "small"), "aria-label": `${label} ${of}`, onclick: once(onclick) }, label);
 export const badge = (level, label) =>
   h("span", { class: `badge ${level}` }, label);
 
@@ -88,7 +120,7 @@ export function redraw(parent, nodes) {
     } else if (was.nodeName !== node.nodeName || !node.childNodes?.length ||
         WHOLE.includes(node.nodeName) ||
         !was.cloneNode(false).isEqualNode(node.cloneNode(false))) {
-      if (!was.isEqualNode(node)) was.replaceWith(node);
+      if (!atRest(was).isEqualNode(node)) was.replaceWith(node);
     } else {
       redraw(was, [...node.childNodes]);
     }
@@ -346,10 +378,8 @@ export const choice = (name, options, now, label) =>
 
 // Fields in a row, and a button that sends what they say.
 export function row(fields, verb, send) {
-  const form = h("form", { class: "row", onsubmit: (event) => {
-    event.preventDefault();
-    send(Object.fromEntries(new FormData(form))).catch(told);
-  } }, fields, h("button", { class: "small" }, verb));
+  const form = h("form", { class: "row", onsubmit: once(() => send(Object.fromEntries(new FormData(form)))) },
+    fields, h("button", { class: "small" }, verb));
   return form;
 }
 
@@ -375,10 +405,7 @@ export function ask({ title, body, act, verb = "Save", danger = false, wide = fa
         }), act && go));
     const dialog = h("dialog", { "aria-label": title, class: wide && "wide" }, form);
     let result = null;
-    form.addEventListener("submit", async (event) => {
-      event.preventDefault();
-      if (go.ariaDisabled) return;
-      go.ariaDisabled = "true"; // a disabled button would lose the focus
+    form.addEventListener("submit", once(async () => {
       wrong.textContent = "";
       try {
         result = (await act(Object.fromEntries(new FormData(form)))) ?? true;
@@ -386,8 +413,7 @@ export function ask({ title, body, act, verb = "Save", danger = false, wide = fa
       } catch (error) {
         wrong.textContent = inFormTerms(error.message);
       }
-      go.ariaDisabled = null;
-    });
+    }));
     dialog.addEventListener("close", () => {
       dialog.remove();
       resolve(result);
@@ -396,6 +422,16 @@ export function ask({ title, body, act, verb = "Save", danger = false, wide = fa
     document.body.append(dialog);
     dialog.showModal();
   });
+}
+
+/**
+ * Asks before a grave step that a form is about to take. If the user declines, the form stays open.
+ * @param {Parameters<typeof ask>[0]} dialog
+ */
+export async function confirmed(dialog) {
+  const result = await ask({ danger: true, act: () => true, ...dialog });
+  if (!result) throw new Declined();
+  return result;
 }
 
 // Asks "Delete ann?" before it acts. Then it opens the page @to, or draws this one again.

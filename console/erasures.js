@@ -2,8 +2,8 @@
 
 import { admin, dryRun, may, send } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
-import { aside, ask, badge, button, caution, changed, choice, div, empty, facts, field, h, head,
-  hint, live, para, redraw, report, small, table, told, warn, warnings } from "./dom.js";
+import { aside, ask, badge, button, caution, changed, check, choice, div, empty, facts, field, h,
+  head, hint, live, para, redraw, report, small, table, told, warn, warnings } from "./dom.js";
 import { count, readable, size, some, time } from "./format.js";
 import { adminAll, ROWS, showMore } from "./pages.js";
 
@@ -35,6 +35,8 @@ function named({ names, versions, held, retained }) {
     left > 0 && hint(`These are the first ${names.length}; ${count(left)} more will be erased.`)];
 }
 
+const preview = (all) => dryRun("erasures", { ...all, names: NAMES_SHOWN }, COUNTS);
+
 async function begin(bucket) {
   const asked = await ask({
     title: "Erase permanently", verb: "Preview",
@@ -54,17 +56,24 @@ async function begin(bucket) {
       const query = by === "subject" && rest.length > 0
         ? { field: name, value: rest.join("=") } : { [by]: value };
       const all = { bucket: b, reason, ...query };
-      return { all, found: await dryRun("erasures", { ...all, names: NAMES_SHOWN }, COUNTS) };
+      return { all, found: await preview(all) };
     },
   });
-  if (!asked) return;
-  const { all, found } = asked;
+  if (asked) await confirm(asked.all, asked.found);
+}
+
+// The server refuses to erase more than was found. The user then sees what is there by now, and may
+// accept later arrivals, which a busy folder always has.
+async function confirm(all, found, isAgain = false) {
   const kept = found.keeping_devices > 0
     ? `, and the matching recordings on ${some(found.keeping_devices, "device")}` : "";
   const gone = await ask({
     title: `Erase ${some(found.versions, "version")}${kept}?`, verb: "Erase permanently", danger: true,
-    body: [para("In the bucket ", h("b", {}, all.bucket), ":"), named(found),
+    body: [isAgain && caution("The last preview was out of date, so the erasure has not started."),
+      para("In the bucket ", h("b", {}, all.bucket), ":"), named(found),
       warnings(found.notices),
+      found.isLarge ? caution("Matching versions that arrive before you confirm are erased too.")
+        : isAgain && check("later", "Also erase matching versions that arrive before I confirm"),
       para("The keys of encrypted objects are destroyed, so that nobody can read them ",
       "again, wherever their bytes are. Other objects are wiped from the drives. Copies of an object in ",
       "this store must be erased as well. Earlier backups of ",
@@ -76,9 +85,13 @@ async function begin(bucket) {
       found.unsorted_versions > 0 && ["Not erased", `${some(found.unsorted_versions, "object")
       } of gathered readings, not sorted by person`],
       found.uploads > 0 && ["Unfinished uploads", found.uploads]])],
-    act: () => admin("POST", "erasures", all),
+    act: ({ later }) => admin("POST", "erasures", later || found.isLarge ? all : { ...all, preview: found.preview })
+      .catch(async (error) => error.status === 412 && error.message.startsWith("preview:")
+        ? { found: await preview(all) } : Promise.reject(error)),
   });
-  if (gone) {
+  if (gone?.found) {
+    await confirm(all, gone.found, true);
+  } else if (gone) {
     report("The erasure has started.");
     warn(await leftBy(gone.id, { left: "devices" }));
   }

@@ -1,8 +1,8 @@
 // Links a bucket to a remote: the versioning on both sides, the rule, and a first check.
 
 import { admin, adminMaybe, may, saveSetting, unchanged, versioningOf, xml, xmlText } from "./api.js";
-import { bucketField, nameField, namesOf } from "./bucket_fields.js";
-import { ask, check, choice, Declined, div, field, h, report, warn } from "./dom.js";
+import { bucketField, nameField, namesOf, validatePrefix } from "./bucket_fields.js";
+import { ask, check, choice, Declined, div, field, h, report, warn, warnings } from "./dom.js";
 
 /** @typedef {Record<string, string>} Form @typedef {[string, () => Promise<unknown>]} Step */
 
@@ -26,9 +26,9 @@ export const startCheck = (bucket) => admin("POST", "links/check", { bucket });
 
 /**
  * What linking takes, in words and deeds. The remote comes first, because it may refuse.
- * @param {Form} form
+ * @param {Form} form @param {boolean} isShared the operator accepts another bucket's destination
  */
-async function steps(form) {
+async function steps(form, isShared) {
   const { bucket, remote, target } = form;
   const there = `${remote}/${target}`;
   const versioning = await versioningOf(bucket);
@@ -51,7 +51,8 @@ async function steps(form) {
     async () => {
       await unchanged(false, (await admin("GET", "links")).links
         .some((/** @type {Form} */ l) => l.bucket === bucket));
-      await saveSetting(bucket, "replication", rule(form), { "x-godwit-try-rights": "true" });
+      await saveSetting(bucket, "replication", rule(form),
+        { "x-godwit-try-rights": "true", "x-godwit-shared": String(isShared) });
     }],
     may("AdminLinkCheck") && ["Start a check that compares both buckets.",
       () => startCheck(bucket)],
@@ -63,11 +64,15 @@ async function steps(form) {
  * @param {Form} form
  */
 async function review(form) {
-  const left = await steps(form);
+  const { bucket, remote, target, prefix } = form;
+  const { notices } = await admin("GET", "links", { review: bucket, remote, target, prefix });
+  const left = await steps(form, Boolean(notices));
   const lines = left.map(([words]) => h("li", {}, words));
-  return ask({ title: `Link ${form.bucket} to ${form.remote}?`, verb: "Link",
-    body: h("ol", { class: "changes" }, lines),
-    act: async () => {
+  return ask({ title: `Link ${form.bucket} to ${form.remote}?`, verb: "Link", danger: Boolean(notices),
+    body: [h("ol", { class: "changes" }, lines), warnings(notices),
+      notices && check("shared", "Replicate both buckets into this one all the same")],
+    act: async ({ shared }) => {
+      if (notices && !shared) throw new Error("Tick the box, or cancel and choose another bucket at the remote.");
       for (; left.length > 0; left.shift()) {
         await left[0][1]();
         lines.shift().append(h("b", { class: "right" }, " Done."));
@@ -104,6 +109,7 @@ export async function addLink(remotes, linked) {
       "a Godwit that has this store as a remote.")],
   act: async (/** @type {Form} */ form) => {
     if (linked.includes(form.bucket)) throw new Error(`${form.bucket} is linked already.`);
+    validatePrefix(form.prefix);
     if (!await review(form)) throw new Declined();
     warn((await admin("GET", "links", { review: form.bucket }).catch(() => null))?.notices, true);
   } });

@@ -1,6 +1,7 @@
 // The event notifications of a bucket. Rules that the form cannot make are kept as they are.
 
 import { adminMaybe, all, may, parseXml, saveSetting, setting, text, unchanged, xml, xmlText } from "./api.js";
+import { validatePrefix } from "./bucket_fields.js";
 import { ask, button, changed, choice, field, h, hint, panel, small, sure, table } from "./dom.js";
 
 const KINDS = [["ObjectCreated:*", "created"], ["ObjectRemoved:*", "deleted"],
@@ -35,7 +36,10 @@ export async function notifications(bucket) {
     field("Suffix", { name: "suffix" }, "Optional: only names that end with it."),
     field("Target", known ? choice("target", known.targets.map((t) => t.name))
       : h("input", { name: "target", required: true }))],
-  act: (form) => save([...raw, written(form)]).then(changed) });
+  act: (form) => {
+    validatePrefix(form.prefix);
+    return save([...raw, written(form)]).then(changed);
+  } });
   const hasTargets = known?.targets.length !== 0, edits = may("s3:PutBucketNotification");
 
   return panel("Event notifications", edits && hasTargets && button("Add notification", add, "small"),

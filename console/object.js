@@ -10,7 +10,7 @@ import { deletedObjects } from "./listing.js";
 import { path } from "./objects.js";
 import { adminAll } from "./pages.js";
 import { preview } from "./preview.js";
-import { modeField } from "./retention.js";
+import { agreedUntil, dayOf, modeField } from "./retention.js";
 import { trouble } from "./trouble.js";
 import { copyVersion, mayCopyVersions, mayRemoveMarkers, mayUndelete, removeMarkers,
   riskOfCopy } from "./undelete.js";
@@ -159,10 +159,10 @@ function lock(bucket, key, { headers }, check) {
   const retain = () => ask({
     title: "Retention", body: [
       field("Protected until", { type: "date", name: "day", required: true,
-        value: until.slice(0, 10) }),
+        max: "9999-12-30", value: until && dayOf(until) }, "A new day counts to its end, in your time zone."),
       modeField("mode", get("mode")), bypassField(lockOf(headers), false)],
-    act: ({ day, mode, bypass }) => put("retention", xml("Retention", xmlText("Mode", mode),
-      xmlText("RetainUntilDate", until.startsWith(day) ? until : `${day}T00:00:00Z`)), bypassHeaders({ bypass })),
+    act: async ({ day, mode, bypass }) => put("retention", xml("Retention", xmlText("Mode", mode),
+      xmlText("RetainUntilDate", await agreedUntil(day, mode, until))), bypassHeaders({ bypass })),
   });
 
   const [mayRetain, mayHold] = [may("s3:PutObjectRetention"), may("s3:PutObjectLegalHold")];

@@ -1,7 +1,7 @@
 // IAM policies of buckets, users and groups: in words, in a form, and as JSON.
 
 import { admin, setting, settingNotices, stored } from "./api.js";
-import { bucketsField, namesIn } from "./bucket_fields.js";
+import { bucketsField, bucketsIn, namesIn } from "./bucket_fields.js";
 import { difference, editor, onlyIn, parseJson } from "./document.js";
 import { badge, card, choice, field, h, hint, table, warnings } from "./dom.js";
 
@@ -159,7 +159,7 @@ export function otherPolicies(holder, detach) {
  * @param {string} level a key of LEVELS @param {string[]} buckets @param {string} [prefix]
  * @returns {Statement[]}
  */
-export function statements(level, buckets, prefix = "") {
+function statements(level, buckets, prefix = "") {
   const lists = LEVELS[level].some((action) => action === "s3:*" || LIST.includes(action));
   const Action = LEVELS[level].filter((action) => !prefix || !LIST.includes(action));
   const objects = { Effect: "Allow", Action, Resource: buckets.flatMap((bucket) =>
@@ -190,17 +190,22 @@ function build({ effect, users, level, buckets, prefix }, old, bucket) {
   const coversAll = opens && !(old && isPublic(old) && old.Sid !== ANY_OWNER);
   const Sid = ownSid ?? (coversAll ? ANY_OWNER : undefined);
   const literal = prefix.replace(/[*?]/g, "${$&}");
-  const [first, statement] = statements(level, bucket ? [bucket] : namesIn(buckets), literal)
+  const [first, statement] = statements(level, bucket ? [bucket] : bucketsIn(buckets), literal)
     .map((s) => ({ ...s, Effect: effect, Principal, Action: actionsFor(effect, s.Action) }));
   return { Sid, ...first, [LISTING]: statement && { level, statement } };
 }
 
 /**
- * A final * is surely meant as a wildcard, and older policies cannot escape one.
+ * A policy that allows a level.
+ * @param {Form} form with level, buckets and prefix
+ */
+export const allowing = (form) => policyOf(unfolded(build({ ...form, effect: "Allow" })));
+
+/**
+ * Older policies cannot escape a wildcard.
  * @param {Form} form @param {string} policy
  */
 function checked(form, policy) {
-  if (form.prefix.endsWith("*")) throw new Error("Leave out the * at the end of the prefix.");
   if (/[*?]/.test(form.prefix) && policy && JSON.parse(policy).Version !== "2012-10-17") {
     throw new Error("A prefix with * or ? needs a policy of Version 2012-10-17.");
   }

@@ -1,8 +1,8 @@
 // What a device or a group keeps, and the form that fetches a period of it.
 
 import { admin, adminMaybe, may, now } from "./api.js";
-import { aside, button, check, choice, crumbs, div, field, h, head, hint, live, pageOf, panel,
-  redraw, say, told } from "./dom.js";
+import { aside, button, check, choice, crumbs, div, field, h, head, hint, live, once, pageOf,
+  panel, redraw, say, told } from "./dom.js";
 import { fetchTable, isOpen, partOf } from "./fetches.js";
 import { ago, size, some, span } from "./format.js";
 import { parsePeriod, periodText, stamp } from "./moments.js";
@@ -221,11 +221,9 @@ class Page {
 
   form() {
     const go = h("button", { class: "primary" }, this.target.group ? "Fetch from all devices" : "Fetch");
-    const submit = async (/** @type {Event} */ event) => {
-      event.preventDefault();
+    const submit = once(async () => {
       const period = this.understand();
-      if (!period || go.ariaDisabled) return;
-      go.ariaDisabled = "true";
+      if (!period) return;
       try {
         await admin("POST", "devices/fetches", {}, { body: JSON.stringify({ ...this.target,
           since_ms: period[0], until_ms: Math.round(period[1]), prefix: this.prefix.value,
@@ -235,8 +233,7 @@ class Page {
       } catch (error) {
         this.tell(/** @type {Error} */ (error).message, "wrong");
       }
-      go.ariaDisabled = null;
-    };
+    });
     const form = h("form", { class: "card fetch", autocomplete: "off", onsubmit: submit,
       onchange: () => this.understand() }, h("h2", {}, "Fetch a period"),
     div("pair", field("From", this.since), field("To", this.until),

@@ -1,14 +1,14 @@
 // Users, groups and accounts in one list.
 
 import { admin, adminMaybe, may } from "./api.js";
-import { bucketsField, namesIn } from "./bucket_fields.js";
+import { bucketsField, validatePrefix } from "./bucket_fields.js";
 import { ask, button, choice, crumbs, empty, field, h, head, hint, icon, pageOf, panel, para, small,
   sure, told } from "./dom.js";
 import { some, time } from "./format.js";
 import * as groups from "./groups.js";
 import { addKey, keyTable, showKey } from "./keys.js";
 import { filtered } from "./pages.js";
-import { identityPolicy, isOfAccount, LEVELS, otherPolicies, policyOf, statements,
+import { allowing, identityPolicy, isOfAccount, LEVELS, otherPolicies, policyOf,
   summary } from "./policy.js";
 
 const OWN = "create buckets and use the buckets that they own";
@@ -54,8 +54,17 @@ const addTenant = () => ask({ title: "Create a tenant", verb: "Create",
   body: [hint("A tenant has its own buckets and users, and cannot see yours."), nameField()],
   act: ({ name }) => create({ name, kind: "tenant" }) }).then(welcome);
 
+/** @param {Record<string, string>} form */
+function firstPolicy({ may: level, buckets, prefix }) {
+  if (level === "") return undefined;
+  if (ROLES[level]) return policyOf([{ Effect: "Allow", Action: ROLES[level], Resource: "*" }]);
+  validatePrefix(prefix);
+  return allowing({ level, buckets, prefix });
+}
+
 async function add() {
   const buckets = await bucketsField();
+  buckets.append(field("Prefix", { name: "prefix" }, "Optional: only names that start with it, such as reports/."));
   const level = choice("may", [["", "None yet"], ...Object.keys(LEVELS),
     ...Object.keys(ROLES)]);
   const update = () => {
@@ -66,10 +75,7 @@ async function add() {
   await ask({
     title: "Create a user", verb: "Create",
     body: [nameField(), field("Permissions", level, "You can change them later."), buckets],
-    act: (form) => create({ name: form.name, account: "root",
-      policy: form.may === "" ? undefined : policyOf(LEVELS[form.may]
-        ? statements(form.may, namesIn(form.buckets))
-        : [{ Effect: "Allow", Action: ROLES[form.may], Resource: "*" }]) }),
+    act: (form) => create({ name: form.name, account: "root", policy: firstPolicy(form) }),
   }).then(welcome);
 }
 

@@ -202,14 +202,3 @@ def test_an_object_that_was_replaced_is_neither_tagged_nor_deleted(page, store):
         page.press("Delete", "dialog button")
         refuses(page)
     assert store.raw().get("replaced", "k").body == b"newer"
-
-
-def test_a_prefix_that_looks_like_a_path_or_a_pattern_gets_a_warning(page, store):
-    store.cli("mb", "s3://slips")
-    page.go("#/bucket/slips")
-    for noun, fields in ("lifecycle rule", {"prefix": "logs/*", "days": "3"}), ("permission", {"prefix": "/a/", "users": "*"}):
-        page.press(f"Add {noun}")
-        page.fill(**fields)
-        page.press("Review")
-        page.sees(f"begin with exactly “{fields['prefix']}”")
-        page.run("document.querySelectorAll('dialog').forEach((d) => d.close())")

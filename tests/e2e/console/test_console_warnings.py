@@ -146,7 +146,7 @@ STORE_ACTIONS = [
     action("link-narrow", f"{NARROW_KEY}; {NARROW_REMOTE}; {PAIR}", "link add @ @", "replication", LINK, "link ls | @ +@/@", 1),
     action("link-check", f"{REMOTE}; {PAIR}; link add @ @", "link check @", "replication", ["Check @"], r"link ls | \bok\b", 0),
     action("device-move", FLEET + "; edge policy --group @ --set redact; edge enroll @ --group @", "edge move @", "devices/@",
-           ["Change group", {"group": ""}, "Save"], "edge show @ | .*@.*", 1),
+           ["Change group", {"group": ""}, "Save", "Move"], "edge show @ | .*@.*", 1),
     action("device-policy", DEVICE + "; edge policy @ --set redact", "edge policy @ --set rate", "devices/@", RATE, "edge policy @ show", 1),
     action("fleet-policy", FLEET + "; edge policy --group @ --set redact", "edge policy --group @ --set rate", "device-groups/@", RATE,
            "edge policy --group @ show", 1),
@@ -178,9 +178,10 @@ CHANGES = {
     "calendar": ("", 3),
     "demands": ("policy-rm policy-apply", 0),
     "device_groups": ("fleet-rm fleet-add+fleet-pattern fleet-code", 0),
-    "device_policy": ("device-policy+fleet-policy device-gather+fleet-gather", 4),
+    "device_policy": ("device-policy+fleet-policy device-gather+fleet-gather", 5),
+    "device_waiting": ("", 1),
     "devices": ("device-revoke device-rm device-add+device-pattern device-again device-move", 0),
-    "dom": ("", 1),
+    "dom": ("", 2),
     "encryption": ("kms-disable kms-enable kms-rotate kms-add root-rotate", 1),
     "erasures": ("erase erase-cancel", 0),
     "events": ("target-rm target-add", 0),
@@ -193,6 +194,7 @@ CHANGES = {
     "objects": ("folder-rm", 4),
     "recordings": ("", 1),  # test_console_recordings.py compares it
     "replication": ("remote-rm link-rm remote-add+remote-narrow", 0),
+    "rollouts": ("", 3),
     "rules": ("", 4),
     "servers": ("drive-drain+server-drain drive-resume+server-resume drive-rm+server-rm token-add token-rm", 4),
     "undelete": ("", 2),
@@ -321,7 +323,8 @@ def test_the_console_changes_a_store_as_the_command(page, store, make_server, tm
         compare(page, typed, clicked, prepare.removeprefix("JOIN"), command, place, steps, show, count)
         if name == "root-rotate":  # it ends all sessions
             page.sees("The root key was replaced. Copy the new key", "body")
-        assert page.text(".tray").count("Warning: ") == count, "one warning has displaced another"
+        afterwards = 0 if name in ("device-move", "device-policy") else count  # their dialogs warn
+        assert page.text(".tray").count("Warning: ") == afterwards, "one warning has displaced another"
     finally:
         page.run("sessionStorage.clear()")  # a later store may get the same port
         page.base = store.console_endpoint
