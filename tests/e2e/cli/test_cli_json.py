@@ -64,6 +64,7 @@ edge group cams --bucket data --recipient {old[recipient]} | edge enroll cam --g
 edge enroll --group cams --uses 2 | edge ls | edge groups | edge show cam | edge policy cam clear
 edge policy cam show | edge keygen signer | edge sign {program} --key signer --version 1 --output release
 edge update --group cams | edge send --group cams --key signer --folder folder --store s3://kept/p/
+edge rollouts --group cams | !edge approve cam
 !edge fetch cam --since 1m | edge fetches | edge move cam | edge revoke cam | edge rm cam
 token add | tokens = token ls | token revoke {tokens[tokens][0][id]}
 node ls | !node drain 9 | !node resume 9 | !node rm 9 | cluster rebalance --no-wait
