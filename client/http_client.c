@@ -32,6 +32,8 @@
 /* 128 KiB cost three times as much system time. */
 #define RECEIVE_SIZE (64L << 10)
 #define SEND_SIZE (256L << 10)
+/* No server or router drops a connection that has been idle so briefly. */
+#define JUST_USED_S 1L
 #define CANDIDATES_MAX 4 /* libcurl tries two addresses at a time */
 #define CA_FILE_MAX ((size_t)16 << 20)
 #define NOT_ISSUED "it was not issued by the given CA"
@@ -365,9 +367,14 @@ static bool is_draining(struct exchange *x)
            x->unsent != before;
 }
 
+/* RFC 9110 section 9.2.2 forbids it for a POST. */
+static bool may_repeat(const struct http_request *q)
+{
+    return !q->once && !q->unrepeated && strcmp(q->method, "POST") != 0;
+}
+
 /* A connection is there, and the request goes out. It does again when a kept
- * connection turned out dead, which a POST must not (RFC 9110 section 9.2.2);
- * or when the server asked for it. */
+ * connection turned out dead, or when the server asked for it. */
 static int before_request(void *arg, char *ip, char *own_ip, int port,
                           int own_port)
 {
@@ -380,9 +387,8 @@ static int before_request(void *arg, char *ip, char *own_ip, int port,
     x->socket = find_socket(x, own_port);
     x->sent = true;
     x->moved_ms = clock_mono_ms();
-    return again && (x->q->unrepeated || strcmp(x->q->method, "POST") == 0)
-               ? CURL_PREREQFUNC_ABORT
-               : CURL_PREREQFUNC_OK;
+    return again && !may_repeat(x->q) ? CURL_PREREQFUNC_ABORT
+                                      : CURL_PREREQFUNC_OK;
 }
 
 /* libcurl gives 16 KiB at a time: the sink gets all that was read at once. */
@@ -603,7 +609,9 @@ static void set_connection(struct exchange *x)
     SET(x, TIMEOUT_MS, (long)c->whole_timeout_ms);
     SET(x, EXPECT_100_TIMEOUT_MS, (long)HTTP_EXPECT_WAIT_MS);
     SET(x, MAXCONNECTS, 1L);
-    SET(x, FRESH_CONNECT, (long)x->q->once);
+    if (x->q->once) {
+        SET(x, MAXAGE_CONN, JUST_USED_S);
+    }
     SET(x, BUFFERSIZE, RECEIVE_SIZE);
     SET(x, UPLOAD_BUFFERSIZE, SEND_SIZE);
     if (c->direct) {

@@ -128,10 +128,9 @@ struct http_request {
     bool large; /* collects up to HTTP_GATHER_LARGE_MAX */
 
     /* libcurl normally resends a request if a reused connection turns out to be
-     * dead. Either of these flags prevents that. @once makes the request use a
-     * new connection. @unrepeated allows a reused connection, but makes the
-     * request fail with ERR_CLOSED if the connection is dead. A POST always
-     * behaves as if @unrepeated were set. */
+     * dead. With either of these flags, it fails with ERR_CLOSED instead. To
+     * make that rare, @once reuses only a connection that was in use a moment
+     * ago. A POST always behaves as if @unrepeated were set. */
     bool once, unrepeated;
 };
 

@@ -488,6 +488,32 @@ static void a_post_is_not_sent_twice(void **state)
                                            .body = "x",
                                            .body_len = 1,
                                            .unrepeated = true});
+    assert_sent_once(
+        (struct http_request){.method = "PUT", .target = "/k", .once = true});
+}
+
+static void requests_that_go_once_share_a_connection(void **state)
+{
+    struct canned_reply replies[20];
+    struct http_request q = {.method = "PUT", .target = "/k", .once = true};
+    struct canned_server *s;
+    struct http_client *c;
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(replies); i++) {
+        replies[i] = (struct canned_reply){.text = HELLO};
+    }
+    s = canned_start(replies, COUNT(replies));
+    c = client_of(s);
+    for (size_t i = 0; i < COUNT(replies); i++) {
+        struct http_response r = {0};
+        assert_int_equal(http_client_request(c, &q, &r, nullptr), 0);
+        http_response_free(&r);
+    }
+    /* Each pause of this process may cost another. */
+    assert_true(canned_connections(s) < COUNT(replies) / 2);
+    http_client_free(c);
+    canned_stop(s);
 }
 
 static void too_large_a_body_is_not_gathered(void **state)
@@ -694,6 +720,7 @@ int main(void)
         cmocka_unit_test(informational_answers_are_passed_over),
         cmocka_unit_test(a_dead_kept_connection_is_replaced),
         cmocka_unit_test(a_post_is_not_sent_twice),
+        cmocka_unit_test(requests_that_go_once_share_a_connection),
         cmocka_unit_test(too_large_a_body_is_not_gathered),
         cmocka_unit_test(a_silent_server_times_out),
         cmocka_unit_test(a_slow_sink_is_no_silent_server),
