@@ -336,6 +336,12 @@ int s3_client_delete_objects(struct s3_client *c, const char *bucket,
                              void (*failed)(void *arg, const char *key,
                                             const char *why),
                              void *arg, size_t *failures, struct err *err);
+/* Permanently deletes up to S3_CLIENT_DELETE_MAX versions. Returns ERR_DENIED
+ * if the store has kept any of them. */
+[[nodiscard]] int s3_client_delete_versions(struct s3_client *c,
+                                            const char *bucket,
+                                            const struct s3_versions *v,
+                                            struct err *err);
 /* Copies an object, or its @version, to @to, whose body and if_match are
  * ignored. */
 int s3_client_copy_object(struct s3_client *c, const char *from_bucket,

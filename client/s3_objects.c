@@ -549,11 +549,24 @@ static int take_delete(void *arg, const char *path, const char *text,
     return 0;
 }
 
-int s3_client_delete_objects(struct s3_client *c, const char *bucket,
-                             const char *const *keys, size_t count,
-                             void (*failed)(void *arg, const char *key,
-                                            const char *why),
-                             void *arg, size_t *failures, struct err *err)
+/* @version may be nullptr. */
+static void add_deletion(struct buf *list, const char *key, const char *version)
+{
+    buf_str(list, "<Object><Key>");
+    xml_escaped(list, key);
+    buf_str(list, "</Key>");
+    if (version != nullptr) {
+        buf_str(list, "<VersionId>");
+        xml_escaped(list, version);
+        buf_str(list, "</VersionId>");
+    }
+    buf_str(list, "</Object>");
+}
+
+/* Frees @list. */
+static int delete_listed(struct s3_client *c, const char *bucket,
+                         struct buf *list, struct delete_reply *d,
+                         struct err *err)
 {
     struct buf doc = {0};
     struct s3_body body = {0};
@@ -562,18 +575,13 @@ int s3_client_delete_objects(struct s3_client *c, const char *bucket,
                         .body = &body,
                         .md5 = true,
                         .expected.result = "DeleteResult"};
-    struct delete_reply d = {.failed = failed, .arg = arg};
     struct http_response r = {0};
     int rc;
 
-    CHECK(count > 0 && count <= S3_CLIENT_DELETE_MAX);
     buf_str(&doc, "<Delete><Quiet>true</Quiet>");
-    for (size_t i = 0; i < count; i++) {
-        buf_str(&doc, "<Object><Key>");
-        xml_escaped(&doc, keys[i]);
-        buf_str(&doc, "</Key></Object>");
-    }
+    buf_append(&doc, list->data, list->len);
     buf_str(&doc, "</Delete>");
+    buf_free(list);
     body.data = doc.data;
     body.size = doc.len;
     s3_query(&k, "delete", NULL);
@@ -581,13 +589,50 @@ int s3_client_delete_objects(struct s3_client *c, const char *bucket,
     rc = s3_call(c, &k, &r, err);
     buf_free(&doc);
     if (rc == 0) {
-        rc = xml_walk(r.body.data, r.body.len, take_delete, &d, err);
+        rc = xml_walk(r.body.data, r.body.len, take_delete, d, err);
         http_response_free(&r);
     }
-    free(d.key);
-    free(d.code);
+    free(d->key);
+    free(d->code);
+    return rc;
+}
+
+int s3_client_delete_objects(struct s3_client *c, const char *bucket,
+                             const char *const *keys, size_t count,
+                             void (*failed)(void *arg, const char *key,
+                                            const char *why),
+                             void *arg, size_t *failures, struct err *err)
+{
+    struct buf list = {0};
+    struct delete_reply d = {.failed = failed, .arg = arg};
+    int rc;
+
+    CHECK(count > 0 && count <= S3_CLIENT_DELETE_MAX);
+    for (size_t i = 0; i < count; i++) {
+        add_deletion(&list, keys[i], nullptr);
+    }
+    rc = delete_listed(c, bucket, &list, &d, err);
     if (rc == 0) {
         *failures = d.failures;
+    }
+    return rc;
+}
+
+int s3_client_delete_versions(struct s3_client *c, const char *bucket,
+                              const struct s3_versions *v, struct err *err)
+{
+    struct buf list = {0};
+    struct delete_reply d = {};
+    int rc;
+
+    CHECK(v->count > 0 && v->count <= S3_CLIENT_DELETE_MAX);
+    for (size_t i = 0; i < v->count; i++) {
+        add_deletion(&list, v->items[i].key, v->items[i].version);
+    }
+    rc = delete_listed(c, bucket, &list, &d, err);
+    if (rc == 0 && d.failures > 0) {
+        return err_set(err, ERR_DENIED, "%zu versions were not deleted",
+                       d.failures);
     }
     return rc;
 }

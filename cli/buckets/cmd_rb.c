@@ -16,7 +16,7 @@
 #include "client/s3_trial.h"
 #include "policy/store_policy.h"
 
-#define THREADS 16     /* each version takes a request of its own */
+#define THREADS 16     /* for requests about single versions */
 #define LOCKS_SHOWN 10 /* enough to see why; the rest are counted */
 
 struct options {
@@ -156,6 +156,10 @@ static int remove_versions(void *arg, const struct s3_versions *v,
 {
     struct bucket *k = arg;
 
+    if (objects_remove_versions_at_once(&k->b, v)) {
+        return 0;
+    }
+    /* A version's own request tells why it stays. */
     k->page = v;
     parallel_each(v->count, k->b.outcome->dry_run ? 1 : THREADS, remove_version,
                   k);

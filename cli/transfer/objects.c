@@ -339,6 +339,28 @@ int objects_remove(const struct objects *b, const char *const *keys,
     return rc != 0 ? rc : send_batch(&batch, err);
 }
 
+bool objects_remove_versions_at_once(const struct objects *b,
+                                     const struct s3_versions *v)
+{
+    if (b->outcome->dry_run || v->count == 0 ||
+        v->count > S3_CLIENT_DELETE_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < v->count; i++) {
+        if (!fits_xml(v->items[i].key)) {
+            return false;
+        }
+    }
+    if (s3_client_delete_versions(b->client, b->bucket, v, nullptr) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < v->count; i++) {
+        outcome_deleted(b->outcome, b->bucket, v->items[i].key,
+                        v->items[i].version);
+    }
+    return true;
+}
+
 struct removal {
     const struct objects *b;
     const char *prefix;

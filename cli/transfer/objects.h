@@ -74,6 +74,11 @@ int objects_remove(const struct objects *b, const char *const *keys,
 int objects_remove_below(const struct objects *b, const char *prefix,
                          const struct filter *filter, struct err *err);
 
+/* Tries to remove a page of versions by one request. Returns true, and tells
+ * the outcomes, only if all are gone. */
+[[nodiscard]] bool objects_remove_versions_at_once(const struct objects *b,
+                                                   const struct s3_versions *v);
+
 /* Returns ERR_RETAINED if the headers in @info show a legal hold or a
  * retention. */
 int objects_check_unlocked(const struct s3_info *info, struct err *err);

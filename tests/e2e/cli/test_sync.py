@@ -472,6 +472,18 @@ def test_rb_says_what_versions_and_locks_keep(server, s3, tmp):
     t.fails(1, "NoSuchBucket", "du", t.url)
 
 
+@pytest.mark.parametrize("refusal, single", [(False, 0), (400, 4)])
+def test_rb_removes_versions_one_by_one_only_if_their_batch_fails(t, s3, proxy, refusal, single):
+    s3.put_bucket_versioning(Bucket=t.bucket, VersioningConfiguration={"Status": "Enabled"})
+    t.put("a", "a", "b <&>")
+    s3.delete_object(Bucket=t.bucket, Key="a")
+    asked = []
+    through = proxy(lambda method, target: asked.append(target) or method == "POST" and refusal)
+    assert len(t.run("rb", "--force", "--versions", t.url, "--endpoint", through)) == 5
+    assert sum("versionId=" in target for target in asked) == single
+    t.fails(1, "NoSuchBucket", "du", t.url)
+
+
 def test_rm_looks_at_the_version_first(server, s3, tmp):
     t = Site(server, "rm-locked", tmp)
     s3.create_bucket(Bucket=t.bucket, ObjectLockEnabledForBucket=True)
