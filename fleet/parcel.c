@@ -307,23 +307,22 @@ int parcel_check_recipients(const struct parcel *p, struct err *err)
     return rc;
 }
 
-/* A group's prefix may end within a folder's name, which each device completes
- * with its own. So site1 has the folder site1cam/, and not site10/. */
-static bool is_below(const char *group, const char *place, const char *device)
+bool parcel_is_below(const char *group, const char *place, const char *device)
 {
     if (!text_starts(place, group)) {
         return false;
     }
     const char *rest = place + strlen(group);
 
-    return text_ends(group, "/") || *rest == '/' || *rest == '\0' ||
+    return *group == '\0' || text_ends(group, "/") || *rest == '/' ||
+           *rest == '\0' ||
            (text_starts(rest, device) && rest[strlen(device)] == '/');
 }
 
 int parcel_check_follows(const struct parcel *next, const struct parcel *held,
                          const char *place, const char *device, struct err *err)
 {
-    if (!is_below(next->place, place, device)) {
+    if (!parcel_is_below(next->place, place, device)) {
         return err_set(err, ERR_DENIED,
                        "the parcel is for devices below %.80s, but this one "
                        "was enrolled below %.80s",

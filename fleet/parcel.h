@@ -83,6 +83,11 @@ void parcel_put_signature(const struct buf *signature, struct buf *out);
 int parcel_check_path(const char *path, struct err *err);
 /* Returns ERR_BAD_INPUT unless objects can be sealed to all recipients. */
 int parcel_check_recipients(const struct parcel *p, struct err *err);
+/* Returns true if the @place of a @device lies below that of a @group. A
+ * group's may end within a folder's name, which each device completes with its
+ * own. So site1 has the folder site1cam/, and not site10/. */
+[[nodiscard]] bool parcel_is_below(const char *group, const char *place,
+                                   const char *device);
 /* Returns ERR_DENIED with the reason unless @next may replace @held on the
  * @device that writes below @place. The signature is the caller's to check. */
 int parcel_check_follows(const struct parcel *next, const struct parcel *held,

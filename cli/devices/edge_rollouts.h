@@ -16,8 +16,7 @@ struct err;
                                         struct err *err);
 /* Fails, and names the @option, unless all servers know rollouts and sources.
  * One of 0.8.0 would pass over --tolerate, give a policy to every device
- * despite
- * --share, and take sources for a file that any agent obeys. */
+ * despite --share, and take sources for a file that any agent obeys. */
 [[nodiscard]] int edge_rollout_validate_servers(const struct edge_options *o,
                                                 const char *option,
                                                 struct err *err);

@@ -156,7 +156,8 @@ static int validate_cluster_move(const struct facts *f, struct err *err)
 
     if (json_is_text(f->settings, "group", "") ||
         (json_is_text(f->defaults, "bucket", bucket) &&
-         text_starts(prefix, json_text_or(f->defaults, "prefix", "")))) {
+         parcel_is_below(json_text_or(f->defaults, "prefix", ""), prefix,
+                         f->device->name))) {
         return 0;
     }
     return err_set(err, ERR_PRECONDITION,
