@@ -1,7 +1,7 @@
 /* owner_id.h: how ACLs and S3's documents name an account.
  *
- * An account's *owner name* is its name. If an earlier account had that name,
- * the owner name also has a space and the account's epoch. ACLs store owner
+ * An account's *owner name* is its name. Unless the account's epoch is 0,
+ * the owner name also has a space and that epoch. ACLs store owner
  * names, and all ids derive from them. So no account inherits what was granted
  * to a removed one.
  *

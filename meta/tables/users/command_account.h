@@ -19,7 +19,7 @@ enum meta_account_kind {
 
 struct meta_account {
     enum meta_account_kind kind;
-    uint64_t epoch; /* 0 for the first account of a name */
+    uint64_t epoch; /* tells apart the accounts of one name */
 };
 
 enum command_account_mode {
