@@ -358,7 +358,7 @@ def test_every_file_that_fails_is_named_and_can_be_retried(page, store, tmp_path
 @pytest.mark.parametrize("end", ["sign-out", "expiry"])
 def test_the_next_user_sees_nothing_of_the_last(page, store, tmp_path, end):
     cli(store, "mb", f"s3://{end}")
-    deny(store, end, "s3:PutObject", "*")
+    deny(store, end, "s3:PutObject", "secret*")
     page.go(f"#/objects/{end}")
     choose_files(page, tmp_path, "secret-plan")
     page.sees("secret-plan:")
