@@ -136,11 +136,8 @@ function limits(bucket, usage) {
     field("Objects", { name: "objects", type: "number", min: 0,
       value: usage.max_objects || "" })],
   act: async (form) => {
-    for (const [label, typed] of [["Size", form.gib], ["Objects", form.objects]]) {
-      if (typed && Number(typed) === 0) {
-        throw new Error(`${label}: a limit must be above 0. To stop uploads, deny them in the bucket policy.`);
-      }
-    }
+    const zero = ["gib", "objects"].find((name) => form[name] && Number(form[name]) === 0);
+    if (zero) throw new Error(`${zero}: a limit must be above 0. To stop uploads, deny them in the bucket policy.`);
     await unchanged(usage, (await visibleBuckets({ bucket }))[0]?.usage, ["max_bytes", "max_objects"]);
     await admin("POST", "limits",
       { bucket, bytes: Math.ceil(form.gib * GIB), objects: Number(form.objects) });

@@ -333,7 +333,7 @@ def test_a_limit_of_0_is_refused(page, store):
     page.go("#/bucket/limited")
     page.press("Edit limits")
     page.fill(objects="0")
-    refuses(page, "Save", "Objects: a limit must be above 0")
+    refuses(page, "Save", "“Objects”: a limit must be above 0")
     page.fill(objects="5", gib="0")
-    refuses(page, "Save", "Size: a limit must be above 0")
+    refuses(page, "Save", "“Size (GiB)”: a limit must be above 0")
     assert b"objects 5" in cli(store, "limit", "ls").stdout
