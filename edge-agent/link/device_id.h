@@ -64,7 +64,7 @@ struct held_keys {
 #define DEVICE_ID_PLACES_MAX 32
 
 /* The last handover (fleet/handover.h). It is zeroed if there was none. A new
- * enrolment keeps only its serial and its time. */
+ * enrolment keeps only its serial, its time, and a former owner's origin. */
 struct device_handover {
     uint64_t serial;
     uint64_t time_ms;             /* when its place last changed, or 0 */

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "crypto/seal/seal_name.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/ring/ring_format.h"
@@ -200,8 +201,20 @@ static void count_key(struct strays *out, const char *key, size_t key_len)
     buf_free(&name);
 }
 
+/* Returns true if the objects with relative names are a former owner's. */
+static bool has_former_origin(const struct strays *s)
+{
+    const char *origin = s->handover->origin;
+
+    return origin != nullptr && !text_starts(origin, s->place) &&
+           !text_starts(origin, s->to);
+}
+
 static bool is_formers(const struct strays *s, const char *key, size_t len)
 {
+    if (backlog_is_relative(s->place, key, len)) {
+        return has_former_origin(s);
+    }
     return backlog_is_outside(s->place, key, len) && !is_below(s->to, key, len);
 }
 
@@ -395,6 +408,9 @@ int backlog_judge(const char *data, enum backlog_fate fate,
     /* The device still knows which periods it has delivered before then. */
     next->handover.serial = present.handover.serial;
     next->handover.time_ms = present.handover.time_ms;
+    if (has_former_origin(&strays)) {
+        next->handover.origin = mem_strdup(present.handover.origin);
+    }
     /* They were acknowledged for delivery, and a ring could overwrite them. */
     if (code == 0 && strays.unkept > 0) {
         log_line(LOG_WARN,

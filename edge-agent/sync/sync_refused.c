@@ -15,6 +15,7 @@
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/backlog.h"
@@ -55,13 +56,23 @@ static void copy_reason(char out[SYNC_ERROR_MAX], const char *why)
     name_make_printable(out);
 }
 
+static bool is_stray(const struct device_id *id, const struct spool_object *o)
+{
+    const char *origin = id->handover.origin;
+
+    if (backlog_is_relative(id->drop_outside, o->key, o->key_len)) {
+        return origin != nullptr && !text_starts(origin, id->drop_outside);
+    }
+    return backlog_is_outside(id->drop_outside, o->key, o->key_len);
+}
+
 bool sync_drop_stray(struct sync *s, uint64_t id)
 {
     struct spool_object o;
     struct buf text = {0};
     bool stray = s->id.drop_outside != NULL &&
                  spool_get_checked(s->spool, id, &o, &text, NULL) == 0 &&
-                 backlog_is_outside(s->id.drop_outside, o.key, o.key_len);
+                 is_stray(&s->id, &o);
 
     buf_free(&text);
     if (stray) {

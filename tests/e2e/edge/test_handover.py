@@ -320,6 +320,33 @@ def test_no_enrolment_moves_a_former_owners_backlog(store, customer, signer):
     assert d.status().get("handover_ms") == moment
 
 
+def test_what_preceded_the_first_enrolment_stays_the_first_owners(store, customer, signer, tmp_path):
+    former, new = (customer(name, terms=("--seal", "cluster")) for name in ("bakery", "deli"))
+    d = Agent(tmp_path, "--hours", util.distant_hours())
+    former.stack.callback(kill, d)
+    d.put("this-device/takings", b"old")
+    d.kill()
+
+    def enrol(group, *flags):
+        code = edge(store, "enroll", "oven", "--group", group).split()[-1]
+        return enroll(d.data, f"https://127.0.0.1:{store.port}", code, *flags)
+
+    assert enrol("bakery").returncode == 0
+    edge(store, "move", "oven", "--group", "deli", "--key", signer.path)
+    d.flags += "--update-key", signer.public
+    d.arguments = lambda: Machine.arguments(d)
+    d.start()
+    wait(lambda: status_of(d).get("below") == "deli/deli/oven/")
+    d.put("this-device/own", b"new")
+    kill(d)
+    edge(store, "revoke", "oven")
+    assert "1 objects of a former owner" in enrol("deli").stderr
+    assert enrol("deli", "--backlog", "drop").returncode == 0
+    d.start()
+    Machine.flush(d)
+    assert (former.keys(), new.keys()) == ([], ["deli/oven/own"])
+
+
 def fetch_the_past(d):
     """Records a minute in one fragment, and waits for a part of that as the command does."""
     began = now_ms()
