@@ -128,6 +128,12 @@ uint64_t handover_owned_since(const struct json_node *settings, uint64_t number,
                : json_u64_or(report, "handover_ms", 0);
 }
 
+static struct period period_of(const struct json_node *owner)
+{
+    return (struct period){json_u64_or(owner, "since_ms", 0),
+                           json_u64_or(owner, "until_ms", 0), 0};
+}
+
 struct period handover_reach(const struct json_node *settings, uint64_t number,
                              const struct json_node *report, uint64_t asked_ms,
                              bool of_group)
@@ -135,11 +141,14 @@ struct period handover_reach(const struct json_node *settings, uint64_t number,
     const struct json_node *handover = handover_of(settings, number);
     const uint64_t owned_ms = handover_owned_since(settings, number, report);
     const uint64_t ordered_ms = json_u64_or(report, HANDOVER_SERIAL, 0);
+    const struct period earlier = period_of(json_at(handover, "earlier"));
 
+    if (asked_ms >= earlier.from_ms && asked_ms < earlier.to_ms) {
+        return earlier;
+    }
     /* The places are in the order of their ends. */
     JSON_EACH (place, handover, "former") {
-        const struct period its = {json_u64_or(place, "since_ms", 0),
-                                   json_u64_or(place, "until_ms", 0), 0};
+        const struct period its = period_of(place);
 
         if (asked_ms < its.to_ms) {
             return asked_ms >= its.from_ms ? its : (struct period){};

@@ -13,14 +13,18 @@
  * The store gives the device its new settings at once, with the member
  *
  *     "handover":{"number":N,"serial":N,"order":TEXT,"signature":HEX,
+ *                 "earlier":{"since_ms":...,"until_ms":...},
  *                 "former":[{"bucket":...,"prefix":...,"keeps":...,
  *                            "since_ms":...,"until_ms":...}]}
  *
- * It counts only while the device has that number. The erasures of the former
- * places reach the device, and it can add objects there, but neither replace
- * nor delete any. That holds from the order on, because whoever has the device
- * could withhold its confirmation. The store removes the member when the device
- * reports that it holds nothing from before the order (docs/internals/WIRE.md).
+ * "earlier" is the time for which the present owner has had the device before.
+ *
+ * The member counts only while the device has that number. The erasures of the
+ * former places reach the device, and it can add objects there, but neither
+ * replace nor delete any. That holds from the order on, because whoever has the
+ * device could withhold its confirmation. The store removes the member when the
+ * device reports that it holds nothing from before the order
+ * (docs/internals/WIRE.md).
  *
  * Pure functions. Threads: any.
  */

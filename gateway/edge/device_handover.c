@@ -196,7 +196,26 @@ int device_handover_validate_move(struct store *store,
 
 /* ---- an order ---- */
 
-static int validate_device(const struct facts *f, struct err *err)
+static bool is_same_place(const struct json_node *a, const struct json_node *b)
+{
+    return json_is_text(a, "bucket", json_text_or(b, "bucket", "")) &&
+           json_is_text(a, "prefix", json_text_or(b, "prefix", ""));
+}
+
+/* Returns the former place to which the @order leads back, or NULL. */
+static const struct json_node *place_regained(const struct facts *f,
+                                              const struct json_node *order)
+{
+    JSON_EACH (place, handover_of(f->settings, f->device->number), "former") {
+        if (is_same_place(place, order)) {
+            return place;
+        }
+    }
+    return nullptr;
+}
+
+static int validate_device(const struct facts *f, const struct json_node *order,
+                           struct err *err)
 {
     const struct meta_device *d = f->device;
 
@@ -206,8 +225,10 @@ static int validate_device(const struct facts *f, struct err *err)
                        "godwit edge enroll",
                        d->name);
     }
+    /* An order may have preceded the first report of such an agent. */
     if (f->report != nullptr &&
-        json_at(f->report, HANDOVER_SERIAL) == nullptr) {
+        json_at(f->report, HANDOVER_SERIAL) == nullptr &&
+        place_regained(f, order) == nullptr) {
         return err_set(err, ERR_PRECONDITION,
                        "name: %s needs an agent of " FIRST_AGENT
                        " or newer that has an "
@@ -298,12 +319,6 @@ static int validate_bucket(struct store *store, const struct facts *f,
     return device_terms_check(store, &t, err);
 }
 
-static bool is_same_place(const struct json_node *a, const struct json_node *b)
-{
-    return json_is_text(a, "bucket", json_text_or(b, "bucket", "")) &&
-           json_is_text(a, "prefix", json_text_or(b, "prefix", ""));
-}
-
 /* Writes the places for which the device may hold objects, other than that of
  * the @order, and returns their number. */
 static size_t put_former(const struct facts *f, const struct json_node *order,
@@ -332,6 +347,23 @@ static size_t put_former(const struct facts *f, const struct json_node *order,
     }
     json_write_end(w);
     return count;
+}
+
+/* An owner who gets the device back may still wait for recordings. */
+static void put_earlier(const struct facts *f, const struct json_node *order,
+                        struct json_writer *w)
+{
+    const struct json_node *earlier =
+        is_same_place(f->settings, order)
+            ? json_at(handover_of(f->settings, f->device->number), "earlier")
+            : place_regained(f, order);
+
+    if (earlier != nullptr) {
+        json_write_object(w, "earlier");
+        json_write_u64(w, "since_ms", json_u64_or(earlier, "since_ms", 0));
+        json_write_u64(w, "until_ms", json_u64_or(earlier, "until_ms", 0));
+        json_write_end(w);
+    }
 }
 
 static void copy_except(struct json_writer *w, const struct json_node *settings,
@@ -379,6 +411,7 @@ static int make_row(const struct facts *f, const struct json_node *order,
     json_write_u64(&w, "serial", json_u64_or(order, "serial", 0));
     json_write_text(&w, "order", text);
     json_write_text(&w, "signature", signature);
+    put_earlier(f, order, &w);
     if (put_former(f, order, &w) > HANDOVER_FORMER_MAX) {
         return err_set(err, ERR_PRECONDITION,
                        "name: %s may still hold objects of %u former owners; "
@@ -397,16 +430,16 @@ int device_handover_row(struct store *store, const struct meta_device *d,
 {
     [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, g);
     struct json_tree *tree = nullptr;
-    int rc = validate_device(&f, err);
 
     f.ordered_ms = time_ms;
-    if (rc != 0) {
-        return rc;
-    }
     if (json_tree_read(order, strlen(order), &tree, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "order");
     }
-    rc = validate_order(store, &f, json_tree_root(tree), err);
+    int rc = validate_device(&f, json_tree_root(tree), err);
+
+    if (rc == 0) {
+        rc = validate_order(store, &f, json_tree_root(tree), err);
+    }
     if (rc == 0) {
         rc = validate_bucket(store, &f, json_tree_root(tree), err);
     }
@@ -502,6 +535,17 @@ bool device_handover_keeps_former(const struct meta_device *d)
     [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, nullptr);
 
     return json_u64_or(f.report, "former_recordings", 0) != 0;
+}
+
+bool device_handover_defers(const struct meta_device *d,
+                            const struct meta_order *o)
+{
+    [[gnu::cleanup(facts_free)]] struct facts f = facts_of(d, nullptr);
+    const struct period reach = handover_reach(f.settings, d->number, f.report,
+                                               o->created_ms, o->of_group);
+
+    return !o->cancelled && reach.from_ms == PERIODS_TIME_MAX &&
+           reach.to_ms == PERIODS_TIME_MAX;
 }
 
 bool device_handover_narrow(const struct meta_device *d, struct meta_order *o)

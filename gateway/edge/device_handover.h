@@ -56,6 +56,10 @@ void device_handover_put_settings(const struct meta_device *d,
 [[nodiscard]] uint64_t device_handover_owned_since(const struct meta_device *d);
 /* Returns true if @d reports that it has recordings of a former owner. */
 [[nodiscard]] bool device_handover_keeps_former(const struct meta_device *d);
+/* Returns true if @d is not to get @o yet, because only its confirmation will
+ * tell what @o may cover. */
+[[nodiscard]] bool device_handover_defers(const struct meta_device *d,
+                                          const struct meta_order *o);
 /* Limits @o to what it may cover of @d (handover_reach). Returns true if that
  * changes its period. */
 bool device_handover_narrow(const struct meta_device *d, struct meta_order *o);

@@ -36,14 +36,18 @@ static int write_requests(struct store *store, const struct meta_device *d,
         .number = d->number,
         .era = d->created_ms + meta_point_now(store->meta, 0).era};
     struct meta_order *rows = NULL;
+    size_t count = 0;
     int rc = meta_orders_local(store->meta, d->name, KEEP_ORDERS_MAX, &rows,
-                               &orders.count, err);
+                               &count, err);
 
     if (rc != 0) {
         return rc;
     }
-    for (size_t i = 0; i < orders.count; i++) {
-        struct keep_order *o = &orders.requests[i];
+    for (size_t i = 0; i < count; i++) {
+        if (device_handover_defers(d, &rows[i])) {
+            continue;
+        }
+        struct keep_order *o = &orders.requests[orders.count++];
 
         (void)device_handover_narrow(d, &rows[i]);
         *o = (struct keep_order){.id = rows[i].id,

@@ -347,6 +347,41 @@ def test_what_preceded_the_first_enrolment_stays_the_first_owners(store, custome
     assert (former.keys(), new.keys()) == ([], ["deli/oven/own"])
 
 
+def test_fetches_outlast_a_handover_that_is_taken_back(customer, signer):
+    former, new = customer("hearses", KEEP), customer("limousines", KEEP)
+    d = Machine(former, "estate", "--update-key", signer.public)
+    for name in "cam/a", "cam/b":
+        d.give(name, b"old", x_godwit_duration="1ms")
+    kill(d)
+    before = fetch(d, prefix="cam/a")
+    new.takes(d, signer)
+    former.takes(d, signer)
+    after = Fetch(d, former.employee()("POST devices/fetches", {
+        "group": former.name, "prefix": "cam/b", "since_ms": now_ms() - 3600000, "until_ms": now_ms()})["id"])
+    with contextlib.closing(Holder(d.store, d.data)) as holder:
+        orders = json.loads(holder.ask("GET", "listen?wait=0")[1])["document"]
+    assert (before.id in orders, after.id in orders) == (True, False)
+    d.start()
+    d.reaches("done")
+    d.flush()
+    assert [f.done()["delivered_objects"] for f in (before, after)] == [1, 1]
+
+
+def test_an_order_that_the_agent_cannot_take_can_be_taken_back(store, customer, signer):
+    former, new = customer("smithy", versioned=False), customer("foundry")
+    with contextlib.closing(edge_device.Device(store, "anvil", "smithy", "--group", former.name,
+                                                 "--prefix", "smithy/anvil/")) as d:
+        def writes(number):
+            return d.batch([Item(number, "smithy/anvil/state", b"x", "smithy")])[number] == edge_device.STORED
+
+        assert writes(1)
+        new.takes(d, signer)
+        assert d.ask("POST", "report", json.dumps({"version": "0.8.0"}))[0] < 300
+        assert not writes(2)
+        former.takes(d, signer)
+        assert writes(2)
+
+
 def fetch_the_past(d):
     """Records a minute in one fragment, and waits for a part of that as the command does."""
     began = now_ms()
