@@ -382,6 +382,32 @@ def test_an_order_that_the_agent_cannot_take_can_be_taken_back(store, customer, 
         assert writes(2)
 
 
+@pytest.mark.parametrize("size", [10, 300_000])
+def test_an_object_under_its_own_key_arrives_once_if_the_answer_is_lost(store, customer, signer, size):
+    former, new = customer(f"loser{size}"), customer(f"winner{size}")
+    d = Machine(former, f"mute{size}", "--update-key", signer.public, "--hours", util.distant_hours())
+    d.give("state", b"0")
+    d.flush()
+    d.give("state", b"1" * size)
+    new.takes(d, signer)
+
+    def lose_answer(data):
+        if len(former.keys()) > 1:
+            d.line.down = True
+            raise OSError
+        return data
+
+    d.line.change = lose_answer
+    wait(lambda: d.command("flush") and d.line.down)
+    kill(d)
+    d.line.change, d.line.down = None, False
+    d.start()
+    d.reaches("done")
+    d.flush()
+    assert sorted(former.has(d).values()) == ["0", "1" * size]
+    assert len(store.s3.list_object_versions(Bucket=former.name)["Versions"]) == 2
+
+
 def fetch_the_past(d):
     """Records a minute in one fragment, and waits for a part of that as the command does."""
     began = now_ms()
