@@ -443,6 +443,11 @@ static void print_parcel(const struct json_node *d)
         !answer_is(d, "report.parcel?", "none")) {
         answer_print(
             d, "parcel        {report.parcel_serial?:n|none}, {report.parcel}");
+        /* An agent before 0.9.0 takes a parcel, and ignores its sources. */
+        if (answer_is(d, "report.parcel", "current") &&
+            !json_is_true(d, "report.parcel_sources")) {
+            printf(", without sources");
+        }
         answer_print_set(d, ": {report.parcel_error?}");
         printf("\n");
     }

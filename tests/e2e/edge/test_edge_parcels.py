@@ -153,7 +153,7 @@ def test_a_group_gets_files_and_recipients(store, owner, tmp_path):
         wait(lambda: digest(FIRST["model.bin"]) in store.cli(
             "audit", "ls", "--user", "device/cam1", "--bucket", "releases", "--ca", store.tls_ca).stdout.decode())
         opens_with("new.key")
-        assert f"{first['serial']}, current" in edge(store, "show", "cam1")
+        assert f"{first['serial']}, current, without sources" in edge(store, "show", "cam1")
         assert re.search(f"cam1 +current +{first['serial']}", edge(store, "send", "--group", "cams"))
 
         statement, _, signature = first["text"].rpartition("signature ")
