@@ -4,9 +4,10 @@ import json
 
 
 def statements_of(page, level, bucket):
-    return page.driver.execute_async_script(
-        "const [level, bucket, done] = arguments;"
-        "import('/-/console/policy.js').then((policy) => done(policy.statements(level, [bucket])));", level, bucket)
+    return json.loads(page.driver.execute_async_script(
+        "const [level, buckets, done] = arguments;"
+        "import('/-/console/policy.js').then((policy) => done(policy.allowing({level, buckets, prefix: ''})));",
+        level, bucket))["Statement"]
 
 
 def add_user(store, name, statements):
