@@ -140,15 +140,13 @@ const patchOf = (before, after) => Object.fromEntries(Object.keys({ ...before, .
 
 /**
  * A device gets only the changed fields, so that it follows its group in the others. Only the server
- * knows what then applies. The body is undefined if there is nothing to send.
+ * knows what then applies. Even an empty patch replaces a policy that the store does not have.
  * @param {{ name?: string, group?: string }} whose @param {object} policy @param {object} next
- * @returns {Promise<{ body?: string, result: object, notices?: string[] }>}
+ * @returns {Promise<{ body: string, result: object, notices?: string[] }>}
  */
 async function plan(whose, policy, next) {
   if (whose.group || !isObject(next)) return { body: JSON.stringify(next), result: next };
-  const merge = patchOf(policy, next);
-  if (Object.keys(merge).length === 0) return { result: policy };
-  const body = JSON.stringify(Object.keys(next).length > 0 ? { merge } : {});
+  const body = JSON.stringify(Object.keys(next).length > 0 ? { merge: patchOf(policy, next) } : {});
   const answer = await admin("POST", "devices/policy", { ...whose, "dry-run": "" }, { body });
   return { body, result: answer.policy, notices: answer.notices };
 }
@@ -180,9 +178,9 @@ export function policyCard(whose, policy, effect, reread) {
         { name: "share", type: "number", min: 1, max: 100 }, "A rollout halts if its devices fail or fall silent.")],
     act: async ({ share }) => {
       await unchanged(policy, reread());
-      if (body) await admin("POST", "devices/policy", share ? { ...whose, share } : whose, { body });
+      await admin("POST", "devices/policy", share ? { ...whose, share } : whose, { body });
     } });
-    return body ? "The policy was saved. A device gets it with its next report." : "The policy stays as it is.";
+    return "The policy was saved. A device gets it with its next report.";
   }
   const form = () => {
     const draft = structuredClone(policy);

@@ -129,6 +129,21 @@ def test_the_pages_of_devices_refresh(page, store):
         page.sees("What follows is from ")
 
 
+def test_saving_an_unchanged_policy_replaces_one_that_the_store_does_not_have(page, store):
+    def state():
+        return api(store, "GET", "devices", name="stray")["devices"][0]["policy_state"]
+
+    with contextlib.closing(Device(store, "stray", "sensors")) as device:
+        version = api(store, "POST", "devices/policy", {"rate": "1K"}, name="stray")["version"]
+        for reported in version, version + 1:
+            assert device.ask("POST", "report", json.dumps({"policy_version": reported}))[0] == 204
+    page.go("#/devices/stray")
+    page.sees("Save the policy again.")
+    page.press("Edit policy")
+    page.save()
+    assert state() == "behind"
+
+
 def test_a_device_shows_who_can_read_and_whether_it_can_delete(page, store):
     reporting(store, "open", "--seal", "cluster", "--write-only")
     reporting(store, "sealed")
