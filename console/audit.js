@@ -92,22 +92,30 @@ async function* matches({ number, base, root }, search, signal) {
   }
 }
 
+const stateOf = (signal) => admin("GET", "audit", { state: "" }, { signal });
+const summary = (s) => `The newest entry has the number ${count(s.number)}. The log records ${
+  LEVELS.find(([l]) => l === s.level)[1].toLowerCase()}, and keeps entries ${
+  s.keep_ms ? `for ${duration(s.keep_ms)}` : "forever"}.`;
+
 export async function show(_, signal) {
-  const s = await admin("GET", "audit", { state: "" }, { signal });
+  const s = await stateOf(signal);
   const body = h("div", {});
   const verdict = h("p", { role: "status" });
   const find = h("input", { type: "search", placeholder: "User, bucket, action…", maxlength: 1024,
     "aria-label": "Search the audit log" });
   const more = h("div", { class: "more", role: "status" });
+  const about = h("p", { class: "hint" });
   let timer, asked = new AbortController();
 
-  async function search() {
+  // The log grows while the page is open.
+  async function search(known) {
     asked.abort();
     asked = new AbortController();
     const [words, mine] = [find.value.trim(), AbortSignal.any([signal, asked.signal])];
-    const pages = matches(s, words, mine);
+    const state = known ?? await stateOf(mine);
+    const pages = matches(state, words, mine);
     const entries = [];
-    let left = s.number - s.base;
+    let left = state.number - state.base;
 
     function draw(most, last) {
       if (entries.length > 0) {
@@ -129,6 +137,7 @@ export async function show(_, signal) {
       draw(most, left > 0 || entries.length > most
         ? button("Show older entries", () => fill(most + PAGE).catch(fail)) : "");
     }
+    about.textContent = summary(state);
     await fill(PAGE);
   }
   function fail(error) {
@@ -157,13 +166,10 @@ export async function show(_, signal) {
     clearTimeout(timer);
     timer = setTimeout(() => search().catch(fail), TYPING_MS);
   });
-  await search();
+  await search(s);
   return { title: "Audit log", content: [
     head("Audit log", find,
       may("AdminAuditSet") && button("Settings", () => settings(s)), button("Verify", check, "primary")),
-    hint(`The newest entry has the number ${count(s.number)}. The log records ${
-      LEVELS.find(([l]) => l === s.level)[1].toLowerCase()}, and keeps entries ${
-      s.keep_ms ? `for ${duration(s.keep_ms)}` : "forever"}.`),
-    verdict, body, more,
+    about, verdict, body, more,
   ] };
 }

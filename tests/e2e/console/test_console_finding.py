@@ -183,6 +183,13 @@ def test_entries_name_their_devices_and_erasures(page, store):
     assert f"erasure: {json.loads(reply.body)['id']}, selector: device, device: pump-7" in erased
 
 
+def test_the_search_finds_what_was_logged_after_the_page_was_opened(page, store):
+    page.go("#/audit")
+    store.client().create_bucket(Bucket="latecomer")
+    page.find("input[type=search]").send_keys("latecomer")
+    page.sees("latecomer", "tbody")
+
+
 def test_the_server_drops_no_entry_that_shows_the_words(page, store):
     """Whatever a row says must be in the entry itself, or must not be sent to the server."""
     add_user(store, "auditor", [{"Effect": "Allow", "Action": "*", "Resource": "*"}])
