@@ -281,8 +281,9 @@ export async function dryRun(name, query, counts, body) {
 }
 
 /**
- * @typedef {{ operations?: string[], actions?: string[], s3_endpoint?: string }} Rights A list that is
- *   missing is unknown. The endpoint is where the server listens for S3, if the console is elsewhere.
+ * @typedef {{ operations?: string[], actions?: string[], s3_endpoint?: string,
+ *   link_keeps_markers?: boolean }} Rights A list that is missing is unknown.
+ *   The endpoint is where the server listens for S3, if the console is elsewhere.
  */
 
 /** @type {Rights} */
@@ -325,6 +326,9 @@ export async function enter(place, signal) {
  */
 export const may = (name) =>
   (name.startsWith("s3:") ? here.actions : inStore.operations)?.includes(name) ?? true;
+
+// Whether a delete marker that is removed here may stay at the remote of the bucket's link.
+export const linkKeepsMarkers = () => Boolean(here.link_keeps_markers);
 
 /**
  * A GET of the admin API that returns null if the user lacks the permission.

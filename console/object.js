@@ -12,7 +12,7 @@ import { adminAll } from "./pages.js";
 import { preview } from "./preview.js";
 import { agreedUntil, dayOf, modeField } from "./retention.js";
 import { trouble } from "./trouble.js";
-import { copyVersion, mayCopyVersions, mayRemoveMarkers, mayUndelete, removeMarkers,
+import { copyVersion, mayCopyVersions, mayUndelete, removeMarkers, restoresByCopy,
   riskOfCopy } from "./undelete.js";
 import { undoNote } from "./undo.js";
 
@@ -190,7 +190,7 @@ async function undelete(bucket, key) {
     if (!found) continue;
     if (!found.version) throw new Error(`No version of ${key} is left.`);
     const copy = () => restore(bucket, key, found.version);
-    return !mayRemoveMarkers() ? copy() : removeMarkers(bucket, [found])
+    return restoresByCopy() ? copy() : removeMarkers(bucket, [found])
       .then(changed, (error) => error.code === "AccessDenied" ? copy() : Promise.reject(error));
   }
   return changed(); // somebody else has restored it

@@ -7,7 +7,7 @@ import { ask, button, caution, changed, choice, crumbs, div, empty, field, h, hi
   para, say, table, told } from "./dom.js";
 import { size, some, time } from "./format.js";
 import { list, newestPage, pages, SEARCHES, sorted } from "./listing.js";
-import { mayRemoveMarkers, mayUndelete, riskOfCopy, undeleteAll } from "./undelete.js";
+import { mayRemoveMarkers, mayUndelete, restoresByCopy, riskOfCopy, undeleteAll } from "./undelete.js";
 import { firstNames, undoNote } from "./undo.js";
 import { agreed, dropped, upload } from "./upload.js";
 
@@ -119,13 +119,10 @@ const remove = (bucket, folders, keys) => inBulk("Delete", folders, keys,
 /** @param {string} bucket @param {string[]} folders @param {string[]} keys */
 const restore = async (bucket, folders, keys) => inBulk("Restore", folders, keys,
   [folders.length > 0 && caution("Every deleted object in a folder comes back, whenever it was deleted."),
-    para(mayRemoveMarkers() ? "Each object comes back as it was when it was deleted."
-      : `You may not remove delete markers, so a copy of each object is stored. ${await riskOfCopy(bucket)}`)],
-  async (_, ...more) => {
-    const { restored, gone } = await undeleteAll(bucket, folders, keys, ...more);
-    return `Restored ${some(restored, "object")}.${
-      gone > 0 ? ` Of ${some(gone, "other")}, no version is left.` : ""}`;
-  });
+    para("Each object comes back in the newest version that is left of it."),
+    restoresByCopy() && para(mayRemoveMarkers() ? "The bucket's remote would keep its delete markers"
+      : "You may not remove delete markers", `, so a copy of each object is stored. ${await riskOfCopy(bucket)}`)],
+  (_, ...more) => undeleteAll(bucket, folders, keys, ...more));
 
 // ---- parts of the page ----
 

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_write.h"
+#include "base/s3/key_scope.h"
 #include "gateway/access/device_rights.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/users/own_keys.h"
@@ -14,6 +15,7 @@
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "meta/tables/users/meta_user.h"
+#include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
 #include "store/identity/access_review.h"
 #include "store/options.h"
@@ -135,13 +137,37 @@ static bool has_state(const struct meta_bucket *b, enum need need)
     }
 }
 
+/* A one-way link sends the removal of a marker only to some kinds of store, and
+ * only if its rule says so. */
+static bool link_keeps_markers(const struct meta_bucket *b, const char *place)
+{
+    [[gnu::cleanup(s3_replication_free)]] struct s3_replication link = {};
+    const struct meta_config *c = &b->config[META_CONFIG_REPLICATION];
+
+    if (!s3_replication_read(c->value, c->len, &link) || link.options.both ||
+        link.options.group) {
+        return false;
+    }
+    for (size_t i = 0; i < link.count; i++) {
+        const struct s3_replication_rule *rule = &link.rules[i];
+
+        if (rule->enabled && rule->markers &&
+            key_scope_overlaps(key_prefix(rule->prefix), key_prefix(place))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int put_actions(struct request *r, const char *name,
-                       struct json_writer *w, struct err *err)
+                       struct json_writer *w, bool *keeps_markers,
+                       struct err *err)
 {
     [[gnu::cleanup(meta_bucket_free)]] struct meta_bucket state = {};
     const char *key = request_param(r, "key");
     const char *place = key != nullptr ? key : request_param_text(r, "prefix");
     struct access_bucket *bucket = nullptr;
+    bool may_remove = false;
 
     if (strlen(name) > META_BUCKET_MAX || strlen(place) > META_KEY_MAX) {
         return 0;
@@ -166,8 +192,10 @@ static int put_actions(struct request *r, const char *name,
 
         if (has_state(&state, a->need) && is_possible(r, q)) {
             json_write_text(w, nullptr, a->name);
+            may_remove |= strcmp(a->name, "s3:DeleteObjectVersion") == 0;
         }
     }
+    *keeps_markers = may_remove && link_keeps_markers(&state, place);
     access_bucket_free(bucket);
     return 0;
 }
@@ -176,11 +204,17 @@ static void reply_for_bucket(struct request *r, const char *name)
 {
     struct json_writer w = json_write_start(&r->reply_body);
     struct err err = {};
+    bool keeps_markers = false;
 
     json_write_array(&w, "actions");
-    if (request_ok(r, put_actions(r, name, &w, &err), &err)) {
-        reply_json_finish(r, 200, &w);
+    if (!request_ok(r, put_actions(r, name, &w, &keeps_markers, &err), &err)) {
+        return;
     }
+    json_write_end(&w);
+    if (keeps_markers) {
+        json_write_bool(&w, "link_keeps_markers", true);
+    }
+    reply_json_finish(r, 200, &w);
 }
 
 void console_show_permissions(struct request *r)

@@ -2,6 +2,7 @@
 
 Method: one server, one browser for the whole file.
 """
+import contextlib
 import datetime
 import json
 import re
@@ -13,6 +14,7 @@ from rig.console import console_fixtures
 from rig.console.console_fixtures import names_shown, put_many
 from rig.console.users import add_user, signed_in, statements_of
 from rig.edge.edge_device import Device, tls_server
+from rig.server import Server
 from rig.util import eventually
 
 axe = console_fixtures.axe  # a fixture
@@ -94,6 +96,56 @@ def test_whoever_may_not_remove_markers_restores_a_folder_by_copies(page, store)
         page.press("Restore")
         page.sees("Restored 1 object.")
     assert keys_in(s3, "copies") == ["f/a"]
+
+
+def restore_folder(page, bucket):
+    page.go(f"#/deleted/{bucket}")
+    page.press("Select f/", "input")
+    page.press("Restore")
+    page.press("Restore", "dialog button")
+
+
+def test_a_right_to_remove_markers_elsewhere_does_not_stop_a_restore(page, store):
+    s3 = versioned(store, "partly", ["f/a"], ["f/a"])
+    rights = [{"Effect": "Allow", "Action": ["s3:Get*", "s3:List*", "s3:PutObject"], "Resource": "*"},
+              {"Effect": "Allow", "Action": "s3:DeleteObjectVersion", "Resource": "arn:aws:s3:::partly/tmp/*"}]
+    with signed_in(page, add_user(store, "sweeper", rights)):
+        restore_folder(page, "partly")
+        page.sees("Restored 1 object.")
+    assert keys_in(s3, "partly") == ["f/a"]
+
+
+def test_a_restore_says_if_the_deletion_may_have_destroyed_the_newest_version(page, store):
+    s3 = versioned(store, "suspended", ["f/a", "f/b"], ["f/b"])
+    s3.put_bucket_versioning(Bucket="suspended", VersioningConfiguration={"Status": "Suspended"})
+    s3.put_object(Bucket="suspended", Key="f/a", Body=b"newer")
+    s3.delete_object(Bucket="suspended", Key="f/a")
+    restore_folder(page, "suspended")
+    page.sees("Restored 2 objects. 1 object was deleted while versioning was suspended, and may be back in an older version.")
+
+
+def test_what_is_restored_in_a_linked_bucket_comes_back_at_the_remote(page, store):
+    """No browser can ask for a copy of f/../b."""
+    keys = ["f/../b", "f/a", "single"]
+    s3 = versioned(store, "linked", keys[1:])
+    s3.put_object(Bucket="linked", Key=keys[0], Body=b"")
+    with contextlib.closing(Server()) as far:
+        there = versioned(far, "linked", ["own"], ["own"])
+        remote = {"name": "dr", "url": far.endpoint, "access_key": far.credentials[0], "secret": far.credentials[1]}
+        store.raw().request("POST", path="/-/remotes", body=json.dumps(remote).encode())
+        store.cli("link", "add", "linked", "dr", "--ca", store.tls_ca)
+        eventually(lambda: keys_in(there, "linked") == keys)
+        s3.delete_objects(Bucket="linked", Delete={"Objects": [{"Key": key} for key in keys]})
+        eventually(lambda: keys_in(there, "linked") == [])
+
+        restore_folder(page, "linked")
+        page.sees("Restored 2 objects. 1 object could not be copied, and stays deleted at the remote.")
+        page.go("#/object/linked/single")
+        page.heard_refusal(404)
+        press_in_row(page, 1, "Restore")
+        eventually(lambda: keys_in(there, "linked") == ["f/a", "single"])
+        assert keys_in(s3, "linked") == keys
+        store.cli("link", "rm", "linked", "--ca", store.tls_ca)
 
 
 def test_a_folder_among_search_results_is_deleted_whole_and_once(page, store):
