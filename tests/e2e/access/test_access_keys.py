@@ -75,7 +75,7 @@ def test_a_keys_policy_binds_every_way_in(root, parent):
     assert code(key.s3.put_bucket_policy, Bucket="photos", Policy=document()) == DENIED
     assert code(key.client("iam").list_users) == DENIED
     assert key.admin("GET", "status").status == 403
-    assert json.loads(key.admin("GET", "console/permissions").body) == {"operations": []}
+    assert json.loads(key.admin("GET", "console/permissions").body) == {"operations": [], "actions": []}
     assert json.loads(key.admin("GET", "console/buckets").body) == {"buckets": []}
     assert root.admin("DELETE", "keys", {"access_key": key.access}).status == 200
     assert write("in/a") == {UNKNOWN}
