@@ -1,8 +1,7 @@
 // Elements, from text only: nothing that a server says is ever read as HTML.
 
-import { inFormTerms } from "./field_errors.js";
 import { time } from "./format.js";
-import { trouble } from "./trouble.js";
+import { inFormTerms, trouble } from "./trouble.js";
 
 const SVG = "http://www.w3.org/2000/svg";
 

@@ -2,7 +2,6 @@
 
 import { adminMaybe, all, deleteObjects, isReachable, linkTo, listedName, may, pathOf, s3,
   secondsLeft, send, separateS3Address, text, unchanged, xml, xmlText } from "./api.js";
-import { bypassField, bypassHeaders, lockOf, obstacle } from "./bypass.js";
 import { ask, badge, button, card, changed, choice, command, div, empty, facts, field, h, hint,
   pageOf, panel, para, say, small, sure, table, told } from "./dom.js";
 import { quoted, size, some, span, time } from "./format.js";
@@ -10,11 +9,10 @@ import { deletedObjects } from "./listing.js";
 import { path } from "./objects.js";
 import { adminAll } from "./pages.js";
 import { preview } from "./preview.js";
-import { agreedUntil, dayOf, modeField } from "./retention.js";
+import { agreedUntil, bypassField, bypassHeaders, dayOf, lockOf, modeField, obstacle } from "./retention.js";
 import { trouble } from "./trouble.js";
 import { copyVersion, mayCopyVersions, mayUndelete, removeMarkers, restoresByCopy,
-  riskOfCopy } from "./undelete.js";
-import { undoNote } from "./undo.js";
+  riskOfCopy, undoNote } from "./undo.js";
 
 // ---- acting ----
 

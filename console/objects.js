@@ -7,8 +7,8 @@ import { ask, button, caution, changed, choice, crumbs, div, empty, field, h, hi
   para, say, table, told } from "./dom.js";
 import { size, some, time } from "./format.js";
 import { list, newestPage, pages, SEARCHES, sorted } from "./listing.js";
-import { mayRemoveMarkers, mayUndelete, restoresByCopy, riskOfCopy, undeleteAll } from "./undelete.js";
-import { firstNames, undoNote } from "./undo.js";
+import { firstNames, mayRemoveMarkers, mayUndelete, restoresByCopy, riskOfCopy, undeleteAll,
+  undoNote } from "./undo.js";
 import { agreed, dropped, upload } from "./upload.js";
 
 /** @typedef {import("./listing.js").Place} Place @typedef {import("./listing.js").Page} Page */
