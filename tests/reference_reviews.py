@@ -1,6 +1,7 @@
 """Reads the reviews of the code in tests/reviews, applies the gate to them, and writes their table.
 
-parts.txt divides the product. A review is a file PART-NUMBER.txt with a line for each suspicion that was run:
+parts.txt divides the product. A review is a file PART-NUMBER.txt with a line for each suspicion that was run.
+The first review of each part is in the folder "first".
 
     PART | ordinary, slip or rare | the suspicion | how it was run | RESULT
 
@@ -50,8 +51,8 @@ def read_review(part: Part, path: pathlib.Path) -> Review:
 
 
 def reviews(part: Part) -> list[Review]:
-    count = len(list(FOLDER.glob(f"{part.name}-[0-9].txt")))
-    return [read_review(part, FOLDER / f"{part.name}-{number}.txt") for number in range(1, count + 1)]
+    paths = sorted(FOLDER.rglob(f"{part.name}-[0-9].txt"), key=lambda path: path.name)
+    return [read_review(part, path) for path in paths]
 
 
 def part_passes(its_reviews: list[Review]) -> bool:

@@ -88,7 +88,7 @@ def test_every_room_and_every_review_belongs_to_one_part():
              for path in glob.glob(f"{folder}/**/*.{kind}", root_dir=ROOT, recursive=True)}
     assert sorted(room for part in parts for room in part.rooms) == sorted(rooms), "see tests/reviews/parts.txt"
     assert {area for part in parts for area in part.areas} == set(reference_trials.AREAS)
-    assert sum(len(reference_reviews.reviews(part)) for part in parts) == len(os.listdir(reference_reviews.FOLDER)) - 1
+    assert sum(len(reference_reviews.reviews(part)) for part in parts) == len(list(reference_reviews.FOLDER.rglob("*.*"))) - 1
 
 
 @pytest.mark.parametrize("reviews, passes", [
