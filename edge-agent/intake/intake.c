@@ -612,6 +612,29 @@ int intake_validate_key(const struct intake *in, const struct intake_what *what,
     return intake_judge_key(in, (const char *)key.data, key.len, err);
 }
 
+int intake_judge_large(const struct intake *in, struct err *err)
+{
+    return in->large < INTAKE_LARGE_MAX
+               ? 0
+               : err_set(err, ERR_BUSY,
+                         "%d large uploads are already in progress",
+                         INTAKE_LARGE_MAX);
+}
+
+int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err)
+{
+    if (in->rules.spool.reserved[class_id] > 0 ||
+        budget_left(&in->budget, intake_flash_bytes(in), clock_real_ms())) {
+        return 0;
+    }
+    in->budget.refused++;
+    return err_set(err, ERR_BUSY,
+                   "today's flash budget (%llu bytes of disk writes) is used "
+                   "up; the agent now accepts an object only if its priority "
+                   "class has reserved space in the spool",
+                   (unsigned long long)in->budget.per_day);
+}
+
 int intake_delete(struct intake *in, const char *key, size_t key_len,
                   intake_done done, void *arg, struct err *err)
 {

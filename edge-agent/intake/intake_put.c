@@ -63,29 +63,6 @@ static bool is_kept(const struct intake_put *p)
 
 /* ---- beginning ---- */
 
-int intake_judge_large(const struct intake *in, struct err *err)
-{
-    return in->large < INTAKE_LARGE_MAX
-               ? 0
-               : err_set(err, ERR_BUSY,
-                         "%d large uploads are already in progress",
-                         INTAKE_LARGE_MAX);
-}
-
-int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err)
-{
-    if (in->rules.spool.reserved[class_id] > 0 ||
-        budget_left(&in->budget, intake_flash_bytes(in), clock_real_ms())) {
-        return 0;
-    }
-    in->budget.refused++;
-    return err_set(err, ERR_BUSY,
-                   "today's flash budget (%llu bytes of disk writes) is used "
-                   "up; the agent now accepts an object only if its priority "
-                   "class has reserved space in the spool",
-                   (unsigned long long)in->budget.per_day);
-}
-
 uint64_t intake_sealed_max(uint64_t size)
 {
     return size + size / PART * CHUNK_OVERHEAD + SPOOL_BLOCK;
