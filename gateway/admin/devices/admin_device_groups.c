@@ -340,11 +340,10 @@ static void note_cancelled_code(struct request *r, const struct meta_device *d,
 {
     if (d->code_expires_ms > r->time_ms && !device_setting_is(d, "group", "") &&
         !device_setting_is(d, "group", group)) {
-        notices_add(
-            r,
-            "the enrolment code of %s is cancelled, because the device "
-            "leaves its group; godwit edge enroll prints a new one",
-            d->name);
+        notices_add(r,
+                    "the enrolment code of %s is cancelled, because the device "
+                    "leaves its group; godwit edge enroll prints a new one",
+                    d->name);
     }
 }
 
