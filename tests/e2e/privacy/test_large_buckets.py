@@ -74,7 +74,9 @@ def test_a_bad_slice_is_refused(store, path, name, value):
 def test_the_command_adds_up_the_slices_of_an_erasure(store):
     said = json.loads(store.cli("erase", "s3://large", "--recursive", "--dry-run", "--json").stdout)
     assert len(said.pop("names")) == 20
-    assert said == json.loads(dry_run(store, "/-/erasures").body)
+    whole = json.loads(dry_run(store, "/-/erasures").body)
+    assert said.pop("preview") and whole.pop("preview"), "each names the moment of its dry run"
+    assert said == whole
     assert (said["versions"], said["bytes"], said["uploads"]) == (len(VERSIONS), 4, 1)
 
 
