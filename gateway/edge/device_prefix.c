@@ -121,10 +121,14 @@ static int validate(struct meta *m, const char *name, const char *bucket,
  */
 static size_t named_len(const char *name, const struct json_node *settings)
 {
+    const char *prefix = json_text_or(settings, "prefix", "");
+
     if (json_is_true(settings, "names")) {
-        return SEAL_NAME_LEN(strlen(name)) + 1;
+        const size_t sealed_len = SEAL_NAME_LEN(strlen(name)) + 1;
+
+        return sealed_len <= strlen(prefix) ? sealed_len : 0;
     }
-    char *parent = parent_of(name, json_text_or(settings, "prefix", ""));
+    char *parent = parent_of(name, prefix);
     const size_t len = parent != nullptr ? strlen(name) + 1 : 0;
 
     free(parent);
