@@ -187,8 +187,9 @@ def test_only_turning_public_reading_on_publishes_the_uploads_of_other_accounts(
         said(store, f"bucket set assets --public-read {word}")
         assert colleague.get("assets", "logo", sign=False).status == status
         status_says(store, "--public-read", False)
-    apply(store, tmp_path, {"buckets": {"assets": {"public_read": "on"}}})
-    assert colleague.get("assets", "logo", sign=False).status == 200
+    for word, status in ("off", 403), ("on", 200):  # A repeated "on" would leave the bucket private.
+        apply(store, tmp_path, {"buckets": {"assets": {"public_read": word}}})
+        assert colleague.get("assets", "logo", sign=False).status == status
     assert colleague.put("assets", "icon", headers={"x-amz-acl": "public-read"}).status == 200
 
 
