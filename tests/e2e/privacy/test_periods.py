@@ -145,7 +145,7 @@ def test_an_option_of_another_subcommand_is_refused(server, tmp):
                       ("audit --since=1h verify", "--since is not an option of audit verify"),
                       ("bucket show twins --ec 1+0", "--ec is not an option of bucket show"),
                       ("event target rm hook --users twin", "it belongs to target add"),
-                      ("edge policy --all --share 5", "--share is not an option of edge policy"),
+                      ("edge ls --share 5", "--share is not an option of edge ls"),
                       ("edge enroll gate --limit 1 --set x", "--set is not an option of edge enroll"),
                       ("edge rm gate --limit 1", "--uses is not an option of edge rm"),
                       ("link rm twins --prefix a/", "--prefix is not an option of link rm"),

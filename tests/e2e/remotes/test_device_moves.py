@@ -59,7 +59,7 @@ def test_a_redaction_stays_or_its_end_is_named(stores, relate, tmp_path):
     old, new = stores
     d = Device(tmp_path, old)
     try:
-        edge(old, "group", "vans", "--bucket", "sensors", "--seal", "cluster")
+        edge(old, "group", "vans", "--bucket", "sensors", "--recipient", d.status()["recipients"][0])
         post_policy(old, {"redact": {"json": ["gps"]}, "rate": "9M", "keep": [{"prefix": "cam/", "size": "64MiB"}]}, group="vans")
         edge(old, "move", d.name, "--group", "vans")
         eventually(lambda: d.flush() or d.status()["policy_version"], timeout=60)
