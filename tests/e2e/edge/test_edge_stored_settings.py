@@ -15,7 +15,7 @@ make_agent = edge_agent.make_agent
 SWITCHES = """insecure local-read newest-first snowball syslog-remote token-always watch-drop watch-leave watch-subfolders
 zstd""".split()
 TEXTS = """access-key-file backlog bucket cipher code command data format gateway hours listen mqtt mqtt-ca mqtt-cert mqtt-client
-mqtt-key mqtt-login-file mqtt-topic name prefix proxy receive recipient redact-metadata region reveal-subject s3-ca s3-endpoint
+mqtt-key mqtt-login-file mqtt-topic name name-file prefix proxy receive recipient redact-metadata region reveal-subject s3-ca s3-endpoint
 socket syslog tail token-file trigger-topic update-key watch watch-latest watch-replace when-full""".split()
 # The least and the greatest value that a release has accepted.
 RANGES = {
