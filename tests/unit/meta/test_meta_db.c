@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -274,16 +275,19 @@ static void formats_that_are_not_known_are_refused(void **state)
     }
 }
 
-/* Release 0.8.0 has this format, but let older programs open the file. */
+/* Also if the file needs no upgrade, but lets older programs open it. */
 static void a_writer_shuts_out_older_programs(void **state)
 {
     struct copy c;
+    char sql[64];
 
     (void)state;
     copy_init(&c);
     must_open(&c);
     meta_db_close(&c.db);
-    raw(&c, "PRAGMA user_version = 851985"); /* 13 << 16 | 17 */
+    snprintf(sql, sizeof sql, "PRAGMA user_version = %d",
+             (int)((DB_FORMAT_SINCE - 1) << 16 | DB_FORMAT));
+    raw(&c, sql);
     must_open(&c);
     meta_db_close(&c.db);
     assert_int_equal(raw_number(&c, "PRAGMA user_version"),

@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "meta/command/revision.h"
 #include "meta/propose.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/keys/remote.h"
@@ -112,10 +113,10 @@ static void a_change_that_always_loses_gives_up(void **state)
 {
     struct race *r = *state;
 
-    r->rivals = 100;
+    r->rivals = REVISION_TRIES_MAX;
     assert_int_equal(remote_change(&r->store, NAME, attempt, r, NULL),
                      ERR_BUSY);
-    assert_in_range(r->attempts, 2, r->rivals);
+    assert_int_equal(r->attempts, REVISION_TRIES_MAX);
 }
 
 int main(void)
