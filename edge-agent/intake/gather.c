@@ -278,21 +278,22 @@ static int store(struct gather *g, struct group *group,
  * lane, else as an ordinary object. */
 static int write_rest(struct gather *g, struct group *group, struct err *err)
 {
+    struct err why = {}; /* The waiters need it, even if the caller does not. */
     int code;
 
     if (group->unwritten.count == group->count) {
         return 0;
     }
-    code = group->keep_rule < 0 ? spool_lanes_begin(g->in->spool, err) : 0;
+    code = group->keep_rule < 0 ? spool_lanes_begin(g->in->spool, &why) : 0;
     if (code == 0) {
-        code = store(g, group, &group->unwritten, group->lane, err);
+        code = store(g, group, &group->unwritten, group->lane, &why);
     }
-    intake_join(g->in, &group->waiters, code, err->text);
+    intake_join(g->in, &group->waiters, code, why.text);
     g->unwritten -= (size_t)(group->count - group->unwritten.count);
     group->unwritten =
         (struct start){.at = group->text.len, .count = group->count};
     group->pieces += code == 0;
-    return code;
+    return code == 0 ? 0 : err_set(err, code, "%s", why.text);
 }
 
 static void clear(struct group *group)
